@@ -167,7 +167,12 @@ func (f *planFixture) groupCases() []planCase {
 			names := []string{"g1"}
 			return w.query("subscription_check", store.Args{
 				{"stated", []bool{false}},
-				{"queues", []int64{queue}}, {"groups", names}, {"waiting", names}, {"names", names}, {"namespaces", names}, {"tasks", names},
+				{"queues", []int64{queue}},
+				{"groups", names},
+				{"waiting", names},
+				{"names", names},
+				{"namespaces", names},
+				{"tasks", names},
 			})
 		}},
 		{"ack", func() error {

@@ -8,9 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"queenmq/compat/testkit/poll"
-
 	"queenmq/cmd/queen/internal/command"
+	"queenmq/compat/testkit/poll"
 	"queenmq/store/localpg"
 )
 
