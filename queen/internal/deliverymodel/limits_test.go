@@ -88,7 +88,7 @@ func (s *sequence) popUnderRates() {
 	for _, step := range []func(*sequence){(*sequence).push, (*sequence).popAny, (*sequence).ackAny, (*sequence).popAny, (*sequence).failNext, (*sequence).popAny} {
 		s.run(step)
 	}
-	s.queueName, q.rates = name, nil
+	s.queueName, q.rates, s.ratesEnded = name, nil, true
 	s.setOptions(queentype.OptionsPatch{Merge: true, MaxRate: new(""), MaxRatePerPartition: new("")})
 	s.exec(`DELETE FROM start_rates`)
 }

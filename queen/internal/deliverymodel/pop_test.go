@@ -153,7 +153,7 @@ func (s *sequence) exists(from string, args ...any) (found bool) {
 // pop sends a pop and checks its result. It returns the number of messages.
 func (s *sequence) pop(r queentype.PopRequest) int {
 	sent := r
-	if r.Queue != "" && r.Partition == "" && !r.FromEnd && s.now%3 == 0 {
+	if r.Queue != "" && r.Partition == "" && !r.FromEnd && s.now%3 == 0 && !s.ratesEnded {
 		sent = listed(r)
 	}
 	got, err := s.broker.Router.Pop(s.ctx, sent)

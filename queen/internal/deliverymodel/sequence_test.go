@@ -125,6 +125,7 @@ type sequence struct {
 
 	withIDs         bool                    // ids recur on every path, and the dedup options change
 	withControl     bool                    // the steps include controlOperations, and acks report errors
+	ratesEnded      bool                    // a pop with a list of queues may leave such a queue alone for another second
 	withOrders      bool                    // idle partitions are deleted, and brokers seldom remember one
 	withKafkaGroup  bool                    // the steps include stepKafkaGroup
 	withKeys        bool                    // messages have keys, and the steps include keyOperations

@@ -74,6 +74,11 @@ func (s *topicSequence) createTopic() {
 		s.queueName, o.DedupWindowSeconds, o.DedupQueueWide, o.DedupUntilCompleted, o.DedupSource, o.CleanupCompact, s.mirrored)
 	_, err := s.broker.CreateQueue(s.ctx, queentype.NewQueue{Name: s.queueName, Partitions: s.counts[0], Options: o})
 	s.must(err)
+	// The producers choose partitions at random, which could fit another hash by chance.
+	s.exec(`UPDATE queues SET key_placement = '{"hashes": ["murmur2"], "pushed": true}' WHERE name = $1`, s.queueName)
+	for _, b := range s.brokers {
+		s.must(b.ReloadNamed(s.ctx, s.queueName))
+	}
 	s.q = s.ensureQueue(s.queueName)
 	s.q.options = o
 	for n := range s.counts[0] {

@@ -65,7 +65,7 @@ func convertBehindAFailure(q topic) {
 }
 
 func convertAfterTheLastDelivery(q topic) {
-	q.merge(queentype.OptionsPatch{MaxDeliveries: new(1)})
+	q.merge(queentype.OptionsPatch{MaxDeliveries: new(1), HoldFailed: new(false)})
 	q.pushKeyed("ab", "kk")
 	q.Must(q.settle(q.popAsItIs("a1"), "a", queentype.AckRetry))
 	q.Must(q.convertToKeys())

@@ -26,7 +26,7 @@ func (q topic) options(p queentype.OptionsPatch) {
 	if p.DeleteCompleted != nil {
 		p.WorkerGroups = &[]string{q.name}
 	}
-	p.Merge, p.Order = true, new(queentype.OrderNone)
+	p.Merge, p.Order, p.Converting = true, new(queentype.OrderNone), true // existing groups keep their order
 	q.Must(enginetest.ErrorOf(q.Configure(q.T.Context(), q.name, p)))
 }
 

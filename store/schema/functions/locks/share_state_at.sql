@@ -10,7 +10,8 @@ LANGUAGE sql STABLE SECURITY INVOKER
 AS $$
     SELECT COALESCE((
         SELECT json_build_object(
-                   'kind', b.kind, 'reset', s.reset_id, 'version', s.version, 'unfinished', s.unfinished, 'waiting', s.retries,
+                   'kind', CASE WHEN b.protocol <> 'none' THEN b.kind END,  -- as share_apply, so that a pop subscribes
+                   'reset', s.reset_id, 'version', s.version, 'unfinished', s.unfinished, 'waiting', s.retries,
                    'start', GREATEST(p.start_offset, LEAST(s.start_offset, s.retry_from)),
                    'next', GREATEST(p.start_offset, COALESCE(s.next_offset,
                                CASE WHEN b.created_at > '-infinity' THEN first_after(p.id, b.created_at) END)),
@@ -34,7 +35,7 @@ AS $$
                         ORDER BY r.last_offset LIMIT 1000) END)
           FROM log_partitions p
          CROSS JOIN LATERAL (SELECT x.deleted_at, has_start_limits(x) AS limited FROM queues x WHERE x.id = p.queue_id LIMIT 1) q
-          LEFT JOIN LATERAL (SELECT x.kind, x.created_at FROM subscriptions x WHERE x.queue_id = p.queue_id AND x.group_name = p_group LIMIT 1) b ON true
+          LEFT JOIN LATERAL (SELECT x.kind, x.protocol, x.created_at FROM subscriptions x WHERE x.queue_id = p.queue_id AND x.group_name = p_group LIMIT 1) b ON true
           LEFT JOIN LATERAL (SELECT x.* FROM share_progress x WHERE x.partition_id = p.id AND x.group_name = p_group
                               ORDER BY x.version DESC LIMIT 1) s ON true
           LEFT JOIN LATERAL (SELECT x.end_offset, x.open_from, x.last_abort FROM log_txns x WHERE x.partition_id = p.id
