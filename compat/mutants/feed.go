@@ -15,10 +15,10 @@ func init() {
 	add("a page forgets running transactions", "./store", "TestFeedSkipsNoWrite", feed, "x::text::bigint < e.next", "false")
 	add("a page ends inside a transaction", "./store", "TestFeedSkipsNoWrite", feed, "ROWS WITH TIES", "ROWS ONLY")
 	add("a checkpoint outlives its subscription's start", "./store", behind, basis, "b.version, ", "")
-	add("a checkpoint outlives the delivery delay", "./store", behind, basis, "q.delay_seconds, (", "(")
+	add("a checkpoint outlives the delivery delay", "./store", behind, basis, "b.version, q.delay_seconds, ", "b.version, ")
 	add("a checkpoint outlives a restore", "./store", behind, basis, "c.system_identifier, ", "")
 	add("a leased partition waits for its lease to expire", "./store", behind, unfinished,
-		"CASE WHEN w.until > statement_timestamp()", "CASE WHEN c.lease_until IS NOT NULL THEN c.lease_until WHEN w.until > statement_timestamp()")
+		"CASE WHEN d.until > statement_timestamp()", "CASE WHEN c.lease_until IS NOT NULL THEN c.lease_until WHEN d.until > statement_timestamp()")
 	add("a seek relies on an earlier seek's row", "./store", behind, "store/schema/0076_previous_release_only.sql", "p.id, pg_current_xact_id()::text::bigint", "p.id, 0")
 	add("a first offset is not recorded", "./store", behind, triggers, "WHEN (NEW.delivery_as_of IS NULL)", "WHEN (false)")
 	add("a replay is not recorded", "./store", behind, "store/schema/0031_share_triggers.sql", "OLD.unfinished = 0 AND", "false AND")

@@ -30,7 +30,7 @@ func init() {
 	inConsume("a retry leaves the partition delayed", "TestJobsByID", "cursor_retry", "ELSIF c.not_before > v_now", "ELSIF false")
 
 	const twins = "TestFastAcksClaimsAndCommitsEqual"
-	add("a fast claim ignores a pause", "./store", twins, "claims_fast", "SELECT b.paused_at FROM", "SELECT NULL FROM")
+	add("a fast claim ignores a pause", "./store", twins, "claims_fast", "SELECT b.paused_at IS NOT NULL OR ", "SELECT ")
 	add("a claim of many partitions ignores the limit", "./store", "TestClaimOfManyPartitions", "allows_fast_claims", "p_queue.max_leased = 0 AND ", "")
 
 	inReadySet := func(name, old, replacement string) {

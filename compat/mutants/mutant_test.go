@@ -68,7 +68,7 @@ func TestAMutantDependsOnItsCodeTestAndDefinition(t *testing.T) {
 			t.Errorf("%s: %t, %v; want %t", file, got, err, want)
 		}
 	}
-	if got, err := mutants[0].dependsOn(root, []string{"compat/mutants/access.go"}); err != nil || !got {
+	if got, err := mutants[0].dependsOn(root, []string{"compat/mutants/accepted_options.go"}); err != nil || !got {
 		t.Errorf("%q does not depend on the file that defines it: %v", mutants[0].name, err)
 	}
 }

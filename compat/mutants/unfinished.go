@@ -15,11 +15,11 @@ func init() {
 	add("a cancel has no outcome", model, "TestJobCommandsFollow", "job_cancel.sql", "IF r.was IN (", "IF false AND r.was IN (")
 	add("a job is searched before the outbox", consume, meaning, "queen/internal/outbox/lookup.go", "len(rows) == 0", "len(rows) >= 0")
 	add("a mirror's ids count as indexed", "./queen/internal/blackbox/write", "TestMirroredRecordIsFound", "ids_indexed_from.sql", "GREATEST(p_txns_start,", "LEAST(p_txns_start,")
-	add("a seek makes an HTTP group", consume, protocol, "group_seek.sql", "SET protocol = 'none'", "SET protocol = 'http'")
+	add("a seek makes an HTTP group", consume, protocol, "subscriptions_add.sql", "THEN 'http' ELSE 'none' END", "THEN 'http' ELSE 'http' END")
 	add("a Kafka group holds ids", consume, protocol, "group_positions.sql", " AND x.protocol <> 'kafka'", "")
 	add("a pause changes the version", "./store", "TestScanFindsWorkBehind", "basis_version.sql", "COALESCE(b.version, b.xmin)", "b.xmin")
 	add("every group gets a checkpoint", consume, "TestLargeQueueKeepsItsState", "queen/internal/delivery/scanner.go", `if key.partition == "" {`, "if true {")
-	add("a scan reads the dead rows", "./store", "TestScanCostsTheSame", "checkpoint_advance.sql", "integer := 200;", "integer := 2000000;")
+	add("a scan reads the dead rows", "./store", "TestScanCostsTheSame", "checkpoint_dead_rows_max.sql", "SELECT 200", "SELECT 2000000")
 	add("a limit reads the dead rows", "./store", "TestLimitedJobsCost", "acquired_ranges.sql", "SELECT s.start_offset FROM", "SELECT 0 FROM")
 	add("a pop reads a whole scan", "./queen/internal/schedule", "TestPopLeavesALongScan", "queen/internal/schedule/pop.go", "overdue := p.paged", "overdue := false && p.paged")
 }

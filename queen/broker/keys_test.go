@@ -270,7 +270,7 @@ func TestOrderByKeyOverABacklogHoldsOrIsRefused(t *testing.T) {
 	wantRefusal("split", `"order":"key","keyHash":"crc32"`, "let the groups finish")
 	finish(1000)
 	wantRefusal("split", `"order":"key"`, "state it together with the order")
-	u.configure("split", "merge", "", `"order":"key","keyHash":"crc32"`)
+	u.configure("split", "convert", "", `"order":"key","keyHash":"crc32"`)
 
 	_, err := u.broker.Engine().CreateQueue(t.Context(), queentype.NewQueue{Name: "declared", Partitions: 6, Options: queentype.TopicOptions(), AutoCreated: true})
 	check(t, err)

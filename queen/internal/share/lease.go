@@ -282,15 +282,15 @@ func (l *leasing) stateAfter(p *partition, op *operation, s *snapshot) (state Pa
 	case !s.requested.After(l.began):
 		// A state from before the request may lack messages that the client knows to be committed.
 		return MayHaveMore, 0
-	case (op.proposed || !op.tried) && p.hasBacklog(l.want.LocksMax, true):
-		// Records are left. They do not count if none could be proposed, for example because they are delayed.
-		// They do if a limit, which has ended since, kept the partition from being tried.
-		return MayHaveMore, 0
 	case s.Gone:
 		// The queue is deleted, so nothing will become due.
 		return Drained, 0
 	case s.Kind != p.kind || !s.hasOrder(l.Order):
 		return Unsubscribed, 0
+	case (op.proposed || !op.tried) && p.hasBacklog(l.want.LocksMax, true):
+		// Records are left. They do not count if none could be proposed, for example because they are delayed.
+		// They do if a limit, which has ended since, kept the partition from being tried.
+		return MayHaveMore, 0
 	case s.Paused:
 		return Paused, 0
 	default:
