@@ -53,7 +53,7 @@ func TestTopicLifecycle(t *testing.T) {
 	// The form also carries an unedited field that is out of date.
 	change := []any{"topic", "t", "retention.bytes", "1GB", "was.retention.bytes", -1, "retention.ms", "9d", "was.retention.ms", "9d"}
 	before := stored()
-	v.post("/topic/settings", change...).want(200, "Retention size: -1 → 1GB")
+	v.post("/topic/settings", change...).want(200, "Retention size: 0 → 1GB")
 	v.post("/topic/partitions", "topic", "t", "partitions", 3).want(200, "Increase t to 3 partitions?")
 	v.post("/topic/delete", "topic", "t").want(200, "Delete t?", "About 3 messages in 2 partitions", "Keep topic")
 	v.post("/topic/delete", "topic", "t", "confirm", "yes").want(400, "does not match")
@@ -66,8 +66,10 @@ func TestTopicLifecycle(t *testing.T) {
 		t.Errorf("after the changes: %+v", q)
 	}
 	v.post("/topic/settings", "topic", "t", "dedupSource", "Header:Id", "was.dedupSource", "none").want(200, "none → header:Id")
-	must(s.engine.Configure(t.Context(), "t", queentype.OptionsPatch{Merge: true, Order: new(queentype.OrderKey)}))
-	v.post("/topic/partitions", "topic", "t", "partitions", 4).want(200, "moves keys", "stop the writers")
+	must(s.engine.CreateQueue(t.Context(), queentype.NewQueue{Name: "keyed", Partitions: 2, Options: queentype.TopicOptions()}))
+	must(s.engine.Configure(t.Context(), "keyed", queentype.OptionsPatch{Merge: true, Order: new(queentype.OrderKey)}))
+	v.post("/topic/partitions", "topic", "keyed", "partitions", 4).want(200, "moves keys", "stop the writers")
+	v.post("/topic/delete", "topic", "keyed", "confirm", "keyed").want(200, "Deleted keyed")
 	v.post("/topic/delete", "topic", "t", "confirm", "t").want(200, "Deleted t", "No topics")
 }
 

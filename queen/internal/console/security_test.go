@@ -154,7 +154,7 @@ func TestPagesHideAndEscape(t *testing.T) {
 		s.push(m, queentype.Message{Queue: topic, Partition: markup, Value: []byte("secret")})
 		s.reject(topic, markup, markup, 1)
 		s.reject(topic, "secret", "", 1)
-		must(s.engine.Timers(t.Context(), []queentype.TimerOp{{Queue: topic, Key: markup, Partition: markup, ID: text, RecordKey: text, Payload: text, Headers: m.Headers, Delay: time.Hour}}))
+		must(s.engine.Timers(t.Context(), []queentype.TimerOp{{Queue: topic, Key: markup, Partition: markup, ID: []byte(markup + "2"), RecordKey: text, Payload: text, Headers: m.Headers, Delay: time.Hour}}))
 	}
 	s.begin(markup, "secret")
 	s.begin("secret", "secret")
