@@ -26,7 +26,7 @@ var resultsQueues = []string{"urgent-" + resultsQueue, resultsQueue}
 var resultGroups = map[string]bool{"results-in-order": false, "results-any-order": true}
 
 // jobResults checks the results of jobs, and the wait for them. Each run of a job returns another value. A finished job must
-// show that of a run of its own that has succeeded, and never another one later.
+// show that of a run of its own that has succeeded, or that the storage limit has refused it, and never another one later.
 type jobResults struct {
 	*scenario
 	pushed []string // written by the one writer
@@ -110,7 +110,8 @@ func (w *jobResults) read(group, id string) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	key := [2]string{group, id}
-	if earlier, ok := w.seen[key]; job.Outcome != "completed" || w.succeeded[result] != key || ok && earlier != result {
+	refused := result == "" && strings.Contains(job.ResultError, "storage full")
+	if earlier, ok := w.seen[key]; job.Outcome != "completed" || w.succeeded[result] != key && !refused || ok && earlier != result {
 		return fmt.Errorf("%w: %s is %s in group %s with %q, which is from %v; earlier it had %q", errWrongResult, id, job.State, group, result, w.succeeded[result], earlier)
 	}
 	w.seen[key] = result
