@@ -79,6 +79,10 @@ type Config struct {
 	CompactEvery   time.Duration // pause between compaction rounds; default 5 s
 	CompactKeysMax int           // keys in one compaction pass, 60 bytes each; default 1,000,000
 
+	// ManualTasks is for Queen's own tests. The engine then starts no periodic task except its heartbeat, and
+	// the test runs the others through Services.Background.
+	ManualTasks bool
+
 	TxnTimeoutMax time.Duration // longest timeout of a Kafka transaction; default 15 min
 	TxnIDExpiry   time.Duration // how long an unused transactional id is kept; default 7 days
 

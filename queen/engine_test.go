@@ -3,9 +3,7 @@ package queen_test
 import (
 	"errors"
 	"testing"
-	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/queentype"
@@ -61,7 +59,7 @@ func TestAppendAndReadBack(t *testing.T) {
 func TestDeletedAndRecreatedQueueStartsOver(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
-	e, other := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db), func(c *queen.Config) { c.CatalogEvery = time.Hour })
+	e, other := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))
 	enginetest.CreateTopic(t, e, "t", 1)
 	enginetest.AppendBatch(t, e, enginetest.At("t", 0), enginetest.KafkaBatch(t, 3))
 	enginetest.AppendBatch(t, other, enginetest.At("t", 0), enginetest.KafkaBatch(t, 3)) // other now caches the old queue

@@ -247,10 +247,15 @@ func (e *Services) tasks(cfg Config) []task.Task {
 // start starts the periodic tasks and the event loops. Close waits for them.
 func (e *Services) start(cfg Config) {
 	e.health.Observe(func(f *health.Facts) { f.Starting = false })
-	runner := task.NewRunner(cfg.Log, cfg.Registry)
-	runner.Start(e.ctx, append(e.tasks(cfg), e.Registry.ReportTask(runner.Failing))...)
+	e.Background = task.NewRunner(cfg.Log, cfg.Registry)
+	e.Background.Add(e.ctx, append(e.tasks(cfg), e.Registry.ReportTask(e.Background.Failing))...)
+	if cfg.ManualTasks {
+		e.Background.Start(cluster.HeartbeatTask)
+	} else {
+		e.Background.Start(e.Background.Names()...)
+	}
 	e.wg.Go(func() {
-		runner.Wait()
+		e.Background.Wait()
 		if e.objects != nil {
 			e.objects.Close(e.ctx)
 		}

@@ -4,9 +4,7 @@ package queen_test
 
 import (
 	"testing"
-	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
@@ -19,7 +17,7 @@ func TestRestoreDoesNotReuseIDs(t *testing.T) {
 	s := storetest.NewServer(t)
 	cfg := s.Config(t, nil)
 	restore := keepFiles(t, s, cfg.Schema)
-	stale := enginetest.Open(t, storetest.OpenConfig(t, cfg), func(c *queen.Config) { c.CatalogEvery = time.Hour })
+	stale := enginetest.Open(t, storetest.OpenConfig(t, cfg))
 	enginetest.PushOne(t, stale, "lost", "a")
 	enginetest.PushOne(t, stale, "lost-too", "a")
 	restore()

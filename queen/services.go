@@ -27,6 +27,7 @@ import (
 	"queenmq/queen/internal/reader"
 	"queenmq/queen/internal/share"
 	"queenmq/queen/internal/storagelimit"
+	"queenmq/queen/internal/task"
 	"queenmq/queen/internal/timer"
 	"queenmq/queen/internal/writer"
 	"queenmq/queen/queentype"
@@ -63,6 +64,8 @@ type Services struct {
 
 	// Router runs the pushes, pops and acks of HTTP clients at their queue's preferred broker.
 	Router *forward.Router
+	// Background runs the periodic tasks.
+	Background *task.Runner
 
 	db  *store.DB
 	log *slog.Logger

@@ -35,7 +35,7 @@ func wantUpgradeAdvice(t *testing.T, call string, err error) {
 
 func TestCompactionKeepsSegmentOfNewerVersion(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
+	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.CompactedTopic(t, e, "t")
 	enginetest.AppendPairs(t, e, "t", enginetest.KeyValue("a", "1"))
 	enginetest.CompactNow(t, e)
@@ -53,7 +53,7 @@ func TestCompactionKeepsSegmentOfNewerVersion(t *testing.T) {
 
 func TestPopSkipsNothingInSegmentOfNewerVersion(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
+	e := enginetest.Open(t, storetest.Isolated(t))
 	push := func(partition string) {
 		if got := e.Push(t.Context(), []queentype.Message{{Queue: "q", Partition: partition, Value: []byte("1")}})[0]; got.Err != nil {
 			t.Fatal(got.Err)
@@ -80,7 +80,7 @@ func TestPopSkipsNothingInSegmentOfNewerVersion(t *testing.T) {
 
 func TestEngineStopsServingAnIncompatibleSchema(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
+	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.Query[int](t, e.DB, `UPDATE cluster SET min_schema_version = 9999 RETURNING 1`)
 	if err := e.Brokers.Round(t.Context()); !errors.Is(err, store.ErrNewerSchema) {
 		t.Fatalf("heartbeat: %v, want ErrNewerSchema", err)
@@ -90,7 +90,7 @@ func TestEngineStopsServingAnIncompatibleSchema(t *testing.T) {
 
 func TestMaxDeliveriesSparesSegmentOfNewerVersion(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
+	e := enginetest.Open(t, storetest.Isolated(t))
 	push := func(partition string) {
 		if got := e.Push(t.Context(), []queentype.Message{{Queue: "q", Partition: partition, Value: []byte("1")}})[0]; got.Err != nil {
 			t.Fatal(got.Err)

@@ -158,7 +158,7 @@ func TestPagesCountMessagesAndNotMarkersOrAbortedRecords(t *testing.T) {
 //tier:gate
 func TestPagesCountMessagesAndNotRemovedRecords(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
+	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.CompactedTopic(t, e, "compacted")
 	options := queentype.TopicOptions()
 	options.DedupWindowSeconds, options.DedupSource = 3600, queentype.DedupSourceKey

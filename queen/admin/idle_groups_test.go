@@ -76,7 +76,7 @@ func TestIdleGroupsAreThoseThatHoldDeletionBack(t *testing.T) {
 	if found, err := db.IdleGroups(ctx, store.IdleAfter, nil); err != nil || found.Groups != nil {
 		t.Errorf("before any group has been idle for long: %+v, %v", found, err)
 	}
-	enginetest.PassAnHour(t, db)
+	storetest.NewClock(t, db).Advance(time.Hour)
 	commit("jobs", "behind", 1)
 
 	found, err := db.IdleGroups(ctx, store.IdleAfter, nil)

@@ -2,50 +2,70 @@ package storetest
 
 import (
 	"context"
+	_ "embed"
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"queenmq/store"
 )
 
-// Clock lets a test control the clock by which appends evaluate dedup windows. All other SQL
-// functions keep the server's clock.
+//go:embed clock.sql
+var clockSQL string
+
+// Clock sets the time that now, statement_timestamp and clock_timestamp return in one database: in Queen's
+// functions, statements, defaults and views, and in the test's own SQL. Production code has no part in it.
+//
+// Brokers stay alive when the time jumps. Their own timers keep the real time, so a waiting request or a
+// task notices a jump only when it next asks PostgreSQL.
 type Clock struct {
 	t    testing.TB
 	pool *pgxpool.Pool
 }
 
-// NewClock installs a Clock in the schema of db. It follows the server's clock until Put or Stop.
+// NewClock returns the clock of db, which must come from [Isolated] or be on a server of the test's own.
+// A database's clock follows the server's until a test sets it.
 func NewClock(t testing.TB, db *store.DB) *Clock {
 	t.Helper()
+	if s, err := shared(); err == nil && db.Config().URL == s.URL {
+		t.Fatal("a clock would change the time of other tests: open the database with storetest.Isolated")
+	}
 	c := &Clock{t, Pool(t, db)}
-	c.exec(`CREATE TABLE the_clock (ahead interval, stopped timestamptz)`)
-	c.exec(`INSERT INTO the_clock VALUES ('0', NULL)`)
-	c.exec(`CREATE FUNCTION clock_timestamp() RETURNS timestamptz LANGUAGE sql VOLATILE AS
-	        'SELECT COALESCE(stopped, pg_catalog.clock_timestamp() + ahead) FROM the_clock'`)
-	c.exec(`DO $$ BEGIN EXECUTE (
-	          SELECT string_agg(format('ALTER FUNCTION %s SET search_path = %I, pg_catalog, pg_temp', p.oid::regprocedure, current_schema()), ';')
-	            FROM pg_proc p WHERE p.pronamespace = current_schema()::regnamespace AND p.proname ~ '^append(_fast|_one)?_[0-9a-f]{8}$'); END $$`)
+	var installed bool
+	err := c.pool.QueryRow(context.Background(), `SELECT to_regnamespace('test_clock') IS NOT NULL`).Scan(&installed)
+	if err == nil && !installed {
+		_, err = c.pool.Exec(context.Background(), clockSQL)
+	}
+	if err != nil {
+		t.Fatalf("install the clock: %v", err)
+	}
 	return c
 }
 
-// Put makes the clock run ahead of the server's by d, which may be negative.
-func (c *Clock) Put(d time.Duration) {
+// Advance moves the clock by d, which may be negative.
+func (c *Clock) Advance(d time.Duration) {
 	c.t.Helper()
-	c.exec(`UPDATE the_clock SET ahead = $1, stopped = NULL`, d)
+	c.set(`ahead = ahead + $1::interval, stopped = stopped + $1::interval`, d)
 }
 
 // Stop freezes the clock at the given time.
 func (c *Clock) Stop(at time.Time) {
 	c.t.Helper()
-	c.exec(`UPDATE the_clock SET stopped = $1`, at)
+	c.set(`stopped = $1`, at)
 }
 
-func (c *Clock) exec(sql string, args ...any) {
+// set changes the clock, and moves the brokers' heartbeats with it.
+func (c *Clock) set(assignments string, value any) {
 	c.t.Helper()
-	if _, err := c.pool.Exec(context.Background(), sql, args...); err != nil {
-		c.t.Fatal(err)
+	var b pgx.Batch
+	b.Queue(`LOCK brokers, broker_beats IN EXCLUSIVE MODE`)
+	b.Queue(`WITH changed AS (UPDATE test_clock.setting SET `+assignments+` RETURNING COALESCE(stopped, test_clock.now() + ahead) - now() AS jump),
+	              beats AS (UPDATE broker_beats SET heartbeat_at = heartbeat_at + jump FROM changed)
+	         UPDATE brokers SET heartbeat_at = heartbeat_at + jump FROM changed`, value)
+	err := pgx.BeginFunc(context.Background(), c.pool, func(tx pgx.Tx) error { return tx.SendBatch(context.Background(), &b).Close() })
+	if err != nil {
+		c.t.Fatalf("set the clock: %v", err)
 	}
 }

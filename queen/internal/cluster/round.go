@@ -14,6 +14,9 @@ import (
 	"queenmq/store"
 )
 
+// HeartbeatTask is the name of the task that keeps a broker in the cluster.
+const HeartbeatTask = "heartbeat"
+
 const (
 	// heartbeatInterval is the time between heartbeats. A broker that misses five is considered dead.
 	heartbeatInterval = time.Second
@@ -38,7 +41,7 @@ type reading struct {
 // Task sends heartbeats and rebalances slots.
 func (b *Registry) Task() task.Task {
 	return task.Task{
-		Name: "heartbeat", Every: heartbeatInterval, FixedRate: true, Wake: b.stale, Stopped: func() { close(*b.nextRound.Load()) },
+		Name: HeartbeatTask, Every: heartbeatInterval, FixedRate: true, Wake: b.stale, Stopped: func() { close(*b.nextRound.Load()) },
 		Round: func(ctx context.Context) error {
 			done := b.nextRound.Swap(new(make(chan struct{})))
 			defer close(*done)

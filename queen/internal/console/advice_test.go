@@ -29,7 +29,7 @@ func (s *site) abandon(queue string, groups ...string) {
 	s.finish(queue)
 	must(s.engine.Pop(s.t.Context(), queentype.PopRequest{Queue: queue, Batch: 100, AutoAck: true}))
 	must(s.engine.Configure(s.t.Context(), queue, queentype.OptionsPatch{Merge: true, DeleteCompleted: new(true)}))
-	enginetest.PassAnHour(s.t, s.db)
+	storetest.NewClock(s.t, s.db).Advance(time.Hour)
 }
 
 //tier:gate

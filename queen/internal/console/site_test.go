@@ -61,7 +61,7 @@ func newSite(t *testing.T, db *store.DB, change ...func(*Console)) *site {
 	log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelError}))
 	peer := must(kafkawire.NewPeerIdentity())
 	engine := enginetest.Open(t, db, func(c *queen.Config) {
-		c.Log, c.CatalogEvery = log, 0
+		c.Log = log
 		c.Broker.Port, c.Broker.PeerAddr = int32(s.kafka.Addr().(*net.TCPAddr).Port), s.kafka.Addr().String()
 		c.Broker.Endpoints = &store.Endpoints{PeerKey: peer.Fingerprint()}
 	}).Engine

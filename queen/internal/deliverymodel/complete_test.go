@@ -26,7 +26,7 @@ func TestCompletionsFollowTheModel(t *testing.T) {
 	c := openCluster(t, func(*queen.Config) {}, func(*queen.Config) {})
 	var sweeps [2]func(context.Context) error
 	for i, b := range c.brokers {
-		sweeps[i], _ = b.Receipts.Manual()
+		sweeps[i], _ = b.Receipts.Rounds()
 	}
 	rapid.Check(t, func(t *rapid.T) {
 		s := c.newSequence(t, []kind{ordered, unordered})

@@ -93,7 +93,7 @@ func openCluster(t *testing.T, changes ...func(*queen.Config)) *cluster {
 		if i > 0 {
 			own = storetest.Open(t, db)
 		}
-		c.all = append(c.all, enginetest.Open(t, own, enginetest.ManualMaintenance, change, func(c *queen.Config) { c.Registry = registry }))
+		c.all = append(c.all, enginetest.Open(t, own, change, func(c *queen.Config) { c.Registry = registry }))
 		c.metrics = append(c.metrics, registry)
 	}
 	c.brokers = [2]*enginetest.Broker(c.all)

@@ -27,12 +27,13 @@ import (
 	"queenmq/store"
 )
 
-// Open opens an engine on db and closes it after the test.
+// Open opens an engine on db and closes it after the test. Its only periodic task is the heartbeat; see
+// [Broker.RunTask] and [Broker.StartTasks].
 func Open(t testing.TB, db *store.DB, change ...func(*queen.Config)) *Broker {
 	t.Helper()
 	cfg := queen.Config{
 		DB: db, Broker: queentype.BrokerConfig{ID: -1, Host: "127.0.0.1", Port: 9092, Version: "test"},
-		CatalogEvery: 20 * time.Millisecond, StorageBytesMax: queen.StorageUnlimited,
+		ManualTasks: true, CatalogEvery: 20 * time.Millisecond, StorageBytesMax: queen.StorageUnlimited,
 		// A machine that runs many tests at once may be slow; no test waits for these.
 		WriteTimeout: time.Hour, CallTimeout: 5 * time.Minute,
 	}
@@ -130,6 +131,22 @@ func Start(ctx context.Context, cfg queen.Config) (*Broker, error) {
 		Merger:         service[maintenance.Merger](e),
 		Objects:        service[objectstore.Service](e),
 	}, nil
+}
+
+// RunTask runs one round of each named task, in order. The names are those of the metric queen_task_failures_total.
+func (b *Broker) RunTask(t testing.TB, names ...string) {
+	t.Helper()
+	for _, name := range names {
+		if err := b.Background.RunRound(t.Context(), name); err != nil {
+			t.Fatalf("task %s: %v", name, err)
+		}
+	}
+}
+
+// StartTasks lets the named tasks repeat from now on, as they do in production. It returns b.
+func (b *Broker) StartTasks(names ...string) *Broker {
+	b.Background.Start(names...)
+	return b
 }
 
 // VisitBlocks runs the background tasks that are due in the blocks of large queues.

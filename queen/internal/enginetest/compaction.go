@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/logtest"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/internal/segment"
@@ -19,12 +18,6 @@ import (
 
 // AnyPartition is an ownership filter that accepts every partition.
 func AnyPartition(int64) bool { return true }
-
-// ManualMaintenance makes compaction, retention, merging and garbage collection run only
-// when the test calls them.
-func ManualMaintenance(c *queen.Config) {
-	c.CompactEvery, c.RetentionEvery, c.StorageEvery = time.Hour, time.Hour, time.Hour
-}
 
 // Pair is a record's key and value; "" as value is a tombstone.
 type Pair struct{ Key, Value string }

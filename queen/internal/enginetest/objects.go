@@ -56,7 +56,7 @@ func WriteSpread(t *testing.T) Spread {
 // Open starts a broker with empty caches, which calls onRead before each read of an object.
 func (s Spread) Open(t *testing.T, onRead func(), change ...func(*queen.Config)) *Broker {
 	t.Helper()
-	return Open(t, s.db, append(change, ManualMaintenance, func(c *queen.Config) {
+	return Open(t, s.db, append(change, func(c *queen.Config) {
 		c.ObjectStore, c.DefaultStorage, c.DirectBytesMin = watchedBucket{s.dir, onRead}, queentype.StorageDirect, 1
 	})...)
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -32,12 +33,14 @@ func OpenNamed(t *testing.T) *store.DB {
 func (e *Broker) UntilBlocked(t *testing.T) {
 	t.Helper()
 	pool := storetest.Pool(t, e.DB)
-	for n := 0; n == 0; {
+	poll.Until(t, "a call waits for a lock", func() bool {
+		var n int
 		if err := pool.QueryRow(t.Context(), `SELECT count(*) FROM pg_stat_activity
 			WHERE datname = current_database() AND application_name = 'queen/' || $1 AND wait_event_type = 'Lock'`, e.DB.Config().Application).Scan(&n); err != nil {
 			t.Fatal(err)
 		}
-	}
+		return n > 0
+	})
 }
 
 // Calls returns the number of completed store calls.
@@ -55,23 +58,3 @@ func (e *Broker) Calls(t *testing.T) uint64 {
 // LockSharesSQL must precede a test's change of share_progress, in the same transaction. A broker's sweep
 // could otherwise write back the row that it read before the change.
 const LockSharesSQL = `SELECT FROM share_partitions ORDER BY partition_id, group_name FOR UPDATE;`
-
-// PassAnHour moves the times of all messages, commits and leases an hour into the past.
-func PassAnHour(t *testing.T, db *store.DB) {
-	t.Helper()
-	Query[int](t, db, `
-		WITH a AS (UPDATE log_segments SET created_at = created_at - interval '1h'),
-		     b AS (UPDATE log_txns SET created_at = created_at - interval '1h'),
-		     c AS (UPDATE subscriptions SET created_at = created_at - interval '1h'),
-		     d AS (UPDATE cursors SET committed_at = committed_at - interval '1h', delivery_as_of = delivery_as_of - interval '1h',
-		                              lease_until = lease_until - interval '1h', not_before = not_before - interval '1h')
-		SELECT 0`)
-	pool := storetest.Pool(t, db)
-	defer pool.Close()
-	_, err := pool.Exec(t.Context(), LockSharesSQL+`
-		UPDATE share_progress SET acked_at = acked_at - interval '1h';
-		UPDATE share_ranges SET due_at = due_at - interval '1h'`)
-	if err != nil {
-		t.Fatal(err)
-	}
-}

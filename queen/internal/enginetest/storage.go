@@ -23,7 +23,7 @@ type StoredLog struct {
 // OpenStoredLog is Open for a StoredLog.
 func OpenStoredLog(t *testing.T, db *store.DB, change ...func(*queen.Config)) StoredLog {
 	t.Helper()
-	return StoredLog{Open(t, db, append(change, ManualMaintenance)...), t, storetest.Pool(t, db)}
+	return StoredLog{Open(t, db, change...), t, storetest.Pool(t, db)}
 }
 
 // Must ends the test if there is an error.

@@ -2,8 +2,10 @@ package enginetest
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen/queentype"
 )
 
@@ -17,48 +19,37 @@ func Schedule(t *testing.T, e *Broker, ops ...queentype.TimerOp) []queentype.Tim
 	return got
 }
 
-// UntilFired waits until a queue has no timers.
+// UntilFired runs the task that fires timers until a queue has none.
 func UntilFired(t *testing.T, e *Broker, queue string) {
 	t.Helper()
-	ctx, cancel := ContextWithTimeout()
-	defer cancel()
-	for {
-		page, _, err := e.ListTimers(ctx, queue, "", 0, false)
+	poll.Until(t, "the timers of "+queue+" have fired", func() bool {
+		_ = e.Background.RunRound(t.Context(), "timers") // another queue's timers may fail
+		page, _, err := e.ListTimers(t.Context(), queue, "", 0, false)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if len(page) == 0 {
-			return
-		}
-	}
+		return len(page) == 0
+	})
 }
 
 // UntilStored waits until a partition has n messages, and returns them.
-func UntilStored(t *testing.T, e *Broker, queue, partition string, n int) []queentype.StoredMessage {
+func UntilStored(t *testing.T, e *Broker, queue, partition string, n int) (stored []queentype.StoredMessage) {
 	t.Helper()
-	ctx, cancel := ContextWithTimeout()
-	defer cancel()
-	for {
-		parts, _, err := e.Partitions(ctx, queue, 0, 0)
+	poll.Until(t, fmt.Sprintf("%s/%s has %d messages", queue, partition, n), func() bool {
+		parts, _, err := e.Partitions(t.Context(), queue, 0, 0)
 		if err != nil && !errors.Is(err, queentype.ErrUnknownQueue) {
 			t.Fatal(err)
 		}
 		for _, p := range parts {
-			if p.Name == partition && p.LogEnd == int64(n) {
-				return untilRead(t, e, queue, partition, n)
-			}
 			if p.Name == partition && p.LogEnd > int64(n) {
 				t.Fatalf("%s/%s ends at %d, want %d", queue, partition, p.LogEnd, n)
 			}
+			if p.Name == partition && p.LogEnd == int64(n) {
+				stored = FetchAll(t, e, queue, partition)
+				return len(stored) == n
+			}
 		}
-	}
-}
-
-func untilRead(t *testing.T, e *Broker, queue, partition string, n int) []queentype.StoredMessage {
-	t.Helper()
-	for {
-		if got := FetchAll(t, e, queue, partition); len(got) == n {
-			return got
-		}
-	}
+		return false
+	})
+	return stored
 }

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"queenmq/compat/testkit/inprocess"
 	"queenmq/queen"
@@ -231,7 +230,7 @@ func TestSubscriptionNeedsReadOnEveryQueueOfTheGroup(t *testing.T) {
 func TestWriteDoesNotRecreateAQueueDeletedByAnotherBroker(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t)
-	engine := inprocess.Engine(t, queen.Config{DB: s.db, Log: s.log, Broker: queentype.BrokerConfig{ID: -1}, CatalogEvery: time.Hour})
+	engine := inprocess.Engine(t, queen.Config{DB: s.db, Log: s.log, Broker: queentype.BrokerConfig{ID: -1}})
 	other := &secured{t: t, Server: New(Config{Logger: s.log, Access: s.cfg.Access}, engine, engine)}
 	const push = `POST push {"items":[{"queue":"q","payload":1}]}`
 	client := s.bearer("write:topic:q")

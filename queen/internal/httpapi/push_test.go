@@ -256,7 +256,7 @@ func TestPushStaysADuplicateAfterTheOriginalWasConsumed(t *testing.T) {
 	if again[0].Status != "duplicate" || *again[0].MessageID != *first[0].MessageID || *again[0].Offset != 0 {
 		t.Errorf("%+v", again)
 	}
-	clock.Put(3601 * time.Second)
+	clock.Advance(3601 * time.Second)
 	if later := push(t, s, item(`"payload":1,"transactionId":"a"`)); later[0].Status != "queued" {
 		t.Errorf("after the window: %+v", later)
 	}

@@ -17,8 +17,13 @@ const (
 	errorBytesMax = 500
 )
 
-// state is the recent history of a task.
+// state is the controls and the recent history of a task.
 type state struct {
+	start    func()
+	started  chan struct{}     // closed by start
+	requests chan chan<- error // each asks for a round, and gets its result
+	stopped  <-chan struct{}
+
 	name        string
 	every       time.Duration
 	failures    prometheus.Counter

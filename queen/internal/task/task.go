@@ -58,7 +58,7 @@ type Runner struct {
 	wg          sync.WaitGroup
 
 	mu     sync.Mutex
-	states []*state // guarded by mu, as are their fields
+	states []*state // guarded by mu, as is the history in each
 }
 
 // NewRunner returns a Runner without tasks. registry may be nil.
@@ -74,16 +74,65 @@ func NewRunner(log *slog.Logger, registry prometheus.Registerer) *Runner {
 	}
 }
 
-// Start runs each task on its own goroutine until ctx ends, so a task that hangs delays no other.
-func (r *Runner) Start(ctx context.Context, tasks ...Task) {
+// Add gives each task a goroutine until ctx ends, so a task that hangs delays no other. A task runs no round
+// before [Runner.Start] or [Runner.RunRound] asks for it.
+func (r *Runner) Add(ctx context.Context, tasks ...Task) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, t := range tasks {
 		s := &state{name: t.Name, every: t.Every, failures: r.failures.WithLabelValues(t.Name), lastSuccess: r.lastSuccess.WithLabelValues(t.Name)}
+		s.started, s.requests, s.stopped = make(chan struct{}), make(chan chan<- error), ctx.Done()
+		s.start = sync.OnceFunc(func() { close(s.started) })
 		s.record(nil, false)
 		r.states = append(r.states, s)
 		r.wg.Go(func() { r.run(ctx, t, s) })
 	}
+}
+
+// Names returns the names of all tasks.
+func (r *Runner) Names() (names []string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, s := range r.states {
+		names = append(names, s.name)
+	}
+	return names
+}
+
+// Start lets the named tasks repeat from now on. It panics if a name is unknown.
+func (r *Runner) Start(names ...string) {
+	for _, name := range names {
+		r.named(name).start()
+	}
+}
+
+// RunRound runs one round of a task, after any that is in progress, and returns its result. It panics if the name is unknown.
+func (r *Runner) RunRound(ctx context.Context, name string) error {
+	s, result := r.named(name), make(chan error, 1)
+	select {
+	case s.requests <- result:
+	case <-s.stopped:
+		return queentype.ErrClosing
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (r *Runner) named(name string) *state {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, s := range r.states {
+		if s.name == name {
+			return s
+		}
+	}
+	panic("there is no task " + name)
 }
 
 // Wait returns once all tasks have stopped.
@@ -94,6 +143,16 @@ func (r *Runner) run(ctx context.Context, t Task, s *state) {
 		defer t.Stopped()
 	}
 	logError := dbcall.ErrorLogger(r.log, t.Name)
+	for started := false; !started; {
+		select {
+		case <-ctx.Done():
+			return
+		case result := <-s.requests:
+			result <- r.round(ctx, &t, s, logError)
+		case <-s.started:
+			started = true
+		}
+	}
 	var due <-chan time.Time
 	if t.FixedRate {
 		due = time.Tick(t.Every)
@@ -102,28 +161,39 @@ func (r *Runner) run(ctx context.Context, t Task, s *state) {
 		if !t.FixedRate {
 			due = time.After(t.pause(backoffs))
 		}
+		var result chan<- error
 		select {
 		case <-ctx.Done():
 			return
 		case <-due:
 		case <-t.Wake:
+		case result = <-s.requests:
 		}
-		err := t.Round(ctx)
+		err := r.round(ctx, &t, s, logError)
+		if result != nil {
+			result <- err
+		}
 		backoffs++
 		if !backsOff(err) {
 			backoffs = 0
 		}
-		if ctx.Err() != nil || errors.Is(err, queentype.ErrClosing) || errors.Is(err, ErrSkipped) || dbcall.IsLocked(err) {
-			continue
-		}
-		midPass := t.MidPass != nil && t.MidPass()
-		r.mu.Lock()
-		s.record(err, midPass)
-		r.mu.Unlock()
-		if err != nil && !t.Quiet {
-			logError(err)
-		}
 	}
+}
+
+// round runs one round, and records and logs its result.
+func (r *Runner) round(ctx context.Context, t *Task, s *state, logError func(error)) error {
+	err := t.Round(ctx)
+	if ctx.Err() != nil || errors.Is(err, queentype.ErrClosing) || errors.Is(err, ErrSkipped) || dbcall.IsLocked(err) {
+		return err
+	}
+	midPass := t.MidPass != nil && t.MidPass()
+	r.mu.Lock()
+	s.record(err, midPass)
+	r.mu.Unlock()
+	if err != nil && !t.Quiet {
+		logError(err)
+	}
+	return err
 }
 
 // pause returns the pause after so many rounds in a row that asked to back off.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -42,7 +43,8 @@ func play(t *testing.T, task Task, script string) string {
 		return results[strings.ToLower(letter)]
 	}
 	r := NewRunner(slog.New(slog.DiscardHandler), nil)
-	r.Start(ctx, task)
+	r.Add(ctx, task)
+	r.Start(task.Name)
 	r.Wait()
 	var failures, success dto.Metric
 	if err := errors.Join(r.failures.WithLabelValues("").Write(&failures), r.lastSuccess.WithLabelValues("").Write(&success)); err != nil {
@@ -94,9 +96,10 @@ func TestAHungTaskIsListedAndDelaysNoOther(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		r, idle := NewRunner(slog.New(slog.DiscardHandler), nil), func(context.Context) error { return nil }
-		r.Start(t.Context(),
+		r.Add(t.Context(),
 			Task{Name: "hung", Every: time.Minute, Round: func(ctx context.Context) error { <-ctx.Done(); return nil }},
 			Task{Name: "healthy", Every: time.Minute, Round: idle}, Task{Name: "daily", Every: 24 * time.Hour, Round: idle})
+		r.Start(r.Names()...)
 		<-time.After(2 * time.Hour)
 		if got := fmt.Sprint(r.Failing()); got != "[{0 hung 2h0m0s }]" {
 			t.Errorf("failing: %s", got)
@@ -115,4 +118,39 @@ func TestStoredErrorsAreShortAndHaveNoCredentials(t *testing.T) {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}
+}
+
+func TestATaskRunsOnlyWhenAsked(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		ctx, stop := context.WithCancel(t.Context())
+		r, wake, failure := NewRunner(slog.New(slog.DiscardHandler), nil), make(chan struct{}, 1), errors.New("failed")
+		var rounds atomic.Int32
+		r.Add(ctx, Task{Name: "a", Every: time.Minute, Wake: wake, Round: func(context.Context) error { rounds.Add(1); return failure }})
+		wantAfter := func(d time.Duration, want int32) {
+			t.Helper()
+			time.Sleep(d)
+			synctest.Wait()
+			if got := rounds.Load(); got != want {
+				t.Fatalf("%d rounds, want %d", got, want)
+			}
+		}
+		runRound := func(want error) {
+			t.Helper()
+			if err := r.RunRound(t.Context(), "a"); !errors.Is(err, want) {
+				t.Fatalf("RunRound: %v, want %v", err, want)
+			}
+		}
+		wake <- struct{}{}
+		wantAfter(time.Hour, 0)
+		runRound(failure)
+		wantAfter(time.Hour, 1)
+		r.Start("a")
+		wantAfter(150*time.Second, 4) // the wake-up, and two intervals
+		runRound(failure)
+		wantAfter(0, 5)
+		stop()
+		r.Wait()
+		runRound(queentype.ErrClosing)
+	})
 }

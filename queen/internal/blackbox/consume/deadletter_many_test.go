@@ -6,9 +6,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
-	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
@@ -40,7 +38,7 @@ func TestManyDeadLettersTakeFewQueries(t *testing.T) {
 	const n = 4000
 	var calls atomic.Int64
 	db := storetest.Intercept(t, storetest.Isolated(t), func([]byte) bool { calls.Add(1); return true })
-	b, ctx := broker{enginetest.OpenStoredLog(t, db, func(c *queen.Config) { c.CatalogEvery = time.Hour })}, t.Context()
+	b, ctx := broker{enginetest.OpenStoredLog(t, db)}, t.Context()
 	b.fill(n, 10, 500, []byte("1"))
 	enginetest.PopBatch(t, b.Broker, queentype.PopRequest{Queue: "q", Group: "g"})
 	b.Must(enginetest.ErrorOf(b.Seek(ctx, "g", "q", "", queentype.SeekTo{End: true})))

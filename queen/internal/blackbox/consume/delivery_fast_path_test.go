@@ -242,7 +242,7 @@ func TestOneWorkersFaultDoesNotAffectThoseItSharesCommitsWith(t *testing.T) {
 
 func TestPopsOfOneMessageReadTheirSegmentOnce(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
+	e := enginetest.Open(t, storetest.Isolated(t))
 	if err := e.Push(t.Context(), slices.Repeat([]queentype.Message{enginetest.Msg("q", "a", "", "1")}, 5))[0].Err; err != nil {
 		t.Fatal(err)
 	}

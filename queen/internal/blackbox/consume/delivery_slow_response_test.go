@@ -30,7 +30,7 @@ func openSlow(t *testing.T) *slowBroker {
 			}
 		}
 		return true
-	}), enginetest.ManualMaintenance)
+	}))
 	return e
 }
 

@@ -34,7 +34,7 @@ type forwardingPair struct {
 func openForwardingPair(t *testing.T) (p forwardingPair) {
 	t.Parallel()
 	db := storetest.Isolated(t)
-	p.preferred = enginetest.Open(t, db, enginetest.Forwarding, func(c *queen.Config) { c.CatalogEvery = time.Hour })
+	p.preferred = enginetest.Open(t, db, enginetest.Forwarding)
 	p.frontMetrics = prometheus.NewRegistry()
 	p.front = enginetest.Open(t, storetest.Open(t, db), enginetest.Forwarding, func(c *queen.Config) { c.Registry = p.frontMetrics })
 	p.links, p.Router = enginetest.Link(t, p.preferred, p.front), p.front.Router

@@ -11,7 +11,6 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/groups"
 	"queenmq/queen/queentype"
@@ -27,7 +26,7 @@ type values = map[string]string
 
 func TestChangesAreAtomicAndVisibleAtOnce(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.CatalogEvery = time.Hour })
+	e := enginetest.Open(t, storetest.Isolated(t))
 	const group = "odd\x00id"
 	for i, step := range []struct {
 		change queentype.GroupConfigChange
@@ -108,7 +107,7 @@ func TestCacheFollowsOtherBrokers(t *testing.T) {
 func TestIsolationLevelAppliesAtEveryBrokerOnceItsChangeReturns(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
-	other := enginetest.Open(t, storetest.Open(t, db), func(c *queen.Config) { c.CatalogEvery = time.Hour })
+	other := enginetest.Open(t, storetest.Open(t, db))
 	q := newTopic(enginetest.OpenStoredLog(t, db), other, "t")
 	elsewhere := q.elsewhere()
 	q.Want(elsewhere.fetch("a", 10), "")

@@ -12,7 +12,7 @@ import (
 
 func TestAnUpgradeRecordsThePresentWorkers(t *testing.T) {
 	t.Parallel()
-	log := enginetest.OpenStoredLog(t, storetest.Isolated(t), enginetest.ManualMaintenance)
+	log := enginetest.OpenStoredLog(t, storetest.Isolated(t))
 	jobs := queentype.OptionsPatch{Order: new(queentype.OrderNone), DeleteCompleted: new(true)}
 	plain := queentype.OptionsPatch{DeleteCompleted: new(true)}
 	listing := func(jobQueue bool, groups ...string) queentype.OptionsPatch {

@@ -326,6 +326,7 @@ func waitTimesOut(q jobs) {
 }
 
 func waitForUnpublishedJobs(q jobs) {
+	q.repeatTasks("outbox", "timers")
 	q.Exec(`SELECT push($1, '1', transaction_id => 'a', partition_name => '0')`, q.name)
 	a := q.awaitJob("a")
 	enginetest.Schedule(q.T, q.Broker,
@@ -394,6 +395,7 @@ func TestAPendingTimerHidesTheEndedJobOfItsID(t *testing.T) {
 		q.wantErr(enginetest.ErrorOf(q.AwaitJob(ctx, q.ref("a"), 10*time.Millisecond)), queentype.ErrStillTimer)
 		awaited := q.awaitJob("a")
 		schedule(queentype.TimerOp{Delay: time.Millisecond})
+		enginetest.UntilFired(q.T, q.Broker, q.name)
 		q.Must(q.ackWith(enginetest.PopBatch(q.T, q.Broker, queentype.PopRequest{Queue: q.name, Group: q.name, Wait: time.Minute}), 'a', `"new"`))
 		q.Want(awaited(), `finished:completed="new"`)
 	}})

@@ -31,7 +31,7 @@ func TestOldIDIsFoundWithoutReadingTheBacklogOfItsKey(t *testing.T) {
 				calls.Add(1)
 			}
 			return true
-		}), enginetest.ManualMaintenance)
+		}))
 		for _, step := range []struct {
 			do       func(id string) string
 			id, want string

@@ -216,6 +216,7 @@ func outcomes(q jobs) {
 }
 
 func cancelAfterSQLPush(q jobs) {
+	q.repeatTasks("outbox")
 	for _, id := range strings.Split("abcde", "") {
 		q.Exec(`SELECT push($1, '1'::jsonb, $2, '0')`, q.name, id)
 		q.Want(q.cancel(id), "waiting>finished")

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
@@ -90,7 +89,7 @@ func TestLagCountsPendingMessages(t *testing.T) {
 func TestSeekMovesAGroup(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
-	e, other := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db), func(c *queen.Config) { c.CatalogEvery = 1 << 50 })
+	e, other := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))
 	enginetest.PushTo(t, e, "q", "a", 3)
 	// other caches the queue before partition b exists.
 	enginetest.DepthOf(t, other, "q", nil)

@@ -133,7 +133,7 @@ func TestEachOrderGetsItsOwnPartition(t *testing.T) {
 func TestPushCreatesADeletedLargeQueueAgain(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
-	a := enginetest.Open(t, db, func(c *queen.Config) { c.CatalogEvery = time.Hour })
+	a := enginetest.Open(t, db)
 	enginetest.Query[int](t, db, `SELECT partitions FROM partitions_ensure('orders', ARRAY(SELECT generate_series(1, 1001)::text))`)
 	pushOrders(t, a, 0, 2, queentype.Queued)
 	if _, err := enginetest.Open(t, storetest.Open(t, db)).DeleteQueue(t.Context(), queentype.QueueRef{Name: "orders"}); err != nil {

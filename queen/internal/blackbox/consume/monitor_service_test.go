@@ -3,6 +3,7 @@ package consume_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -194,7 +195,7 @@ func TestMetricsShowAnIdleGroupThatKeepsCompletedMessages(t *testing.T) {
 	enginetest.PopBatch(t, e.Broker, queentype.PopRequest{Queue: "jobs", Group: "forgotten"})
 	enginetest.PushTo(t, e.Broker, "jobs", "p", 3)
 	enginetest.PopBatch(t, e.Broker, queentype.PopRequest{Queue: "jobs", Group: "workers", Batch: 3, AutoAck: true})
-	enginetest.PassAnHour(t, db)
+	storetest.NewClock(t, db).Advance(time.Hour)
 	got, _ := scrape(t, db, 0, func(*enginetest.Broker) {})
 	got.want(t, samples{"queen_consumergroup_idle_kept_messages forgotten jobs": 3})
 }

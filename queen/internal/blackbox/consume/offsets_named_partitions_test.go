@@ -25,7 +25,7 @@ type kafkaOrders struct {
 
 func openKafkaOrders(t *testing.T) kafkaOrders {
 	db := storetest.Isolated(t)
-	o := kafkaOrders{enginetest.OpenStoredLog(t, db, enginetest.ManualMaintenance), enginetest.Open(t, storetest.Open(t, db), enginetest.ManualMaintenance)}
+	o := kafkaOrders{enginetest.OpenStoredLog(t, db), enginetest.Open(t, storetest.Open(t, db))}
 	o.Must(enginetest.ErrorOf(o.Configure(t.Context(), "orders", queentype.OptionsPatch{Merge: true, DeleteCompleted: new(true)})))
 	return o
 }

@@ -39,7 +39,7 @@ func newOffsetsCopy(t *testing.T, e *enginetest.Broker) *offsetsCopy {
 }
 
 func openOffsetsCopy(t *testing.T) *offsetsCopy {
-	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
+	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.CreateTopic(t, e, queentype.OffsetsTopic, 1)
 	enginetest.CreateTopic(t, e, "t", 1)
 	return newOffsetsCopy(t, e)
@@ -285,7 +285,7 @@ func TestFirstReadOfTheOffsetsTopicWaitsForARound(t *testing.T) {
 	t.Parallel()
 	c := openOffsetsCopy(t)
 	c.commit("g", cursorAt("t", 0, 1))
-	c.e.OffsetsTopic.SetFirstRoundWait(time.Hour)
+	c.e.StartTasks("consumer_offsets").OffsetsTopic.SetFirstRoundWait(time.Hour)
 	c.e.FillOffsetsTopic(func(*queentype.Queue) bool { return true }, func(map[int64][]byte) []byte { return nil })
 	byID := queentype.PartitionRef{Queue: queentype.QueueRef{TopicID: enginetest.LookUpQueue(t, c.e, queentype.OffsetsTopic).Queue.TopicID}}
 	if got := enginetest.ReadPartition(t, c.e, queentype.ReadItem{Partition: byID, MaxBytes: 1000, CurrentEpoch: -1, LastFetchedEpoch: -1}, 0); got.HighWatermark != 1 {
@@ -302,7 +302,7 @@ func TestEndOfTheOffsetsTopicWaitsForARound(t *testing.T) {
 	t.Parallel()
 	c := openOffsetsCopy(t)
 	c.commit("g", cursorAt("t", 0, 1))
-	c.e.OffsetsTopic.SetFirstRoundWait(time.Hour)
+	c.e.StartTasks("consumer_offsets").OffsetsTopic.SetFirstRoundWait(time.Hour)
 	c.e.FillOffsetsTopic(func(*queentype.Queue) bool { return true }, func(map[int64][]byte) []byte { return nil })
 	if got := c.end(); got != 1 {
 		t.Fatalf("the end is %d after one commit", got)

@@ -203,6 +203,7 @@ func receiptAfterTheLastDelivery(q receipts) {
 	q.Want(q.try(p, "a"), accepted)
 	q.lose(p)
 	q.await("the receipt is settled", func() bool {
+		q.runTask("lock_expiry")
 		q.sweep()
 		return q.unsettled() == 0
 	})

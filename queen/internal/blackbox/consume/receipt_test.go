@@ -26,7 +26,7 @@ const (
 	tooOld     = "QJ004"
 )
 
-// receipts is a group whose workers complete jobs in SQL. The brokers' sweeps are stopped.
+// receipts is a group whose workers complete jobs in SQL.
 type receipts struct {
 	jobs
 	app          *pgxpool.Pool
@@ -34,8 +34,7 @@ type receipts struct {
 }
 
 func withReceipts(q jobs) receipts {
-	q.other.Receipts.Manual()
-	round, purge := q.Receipts.Manual()
+	round, purge := q.Receipts.Rounds()
 	return receipts{q, storetest.Pool(q.T, q.DB), round, purge}
 }
 
@@ -311,7 +310,7 @@ func completeReleasesTheID(q receipts) {
 		q.Want(q.pushed("0", id), queentype.Duplicate)
 		q.Want(a.call("SELECT push($1, $2, $3, '0')", q.name, "7", id), accepted)
 		a.commit()
-		q.await("the outbox is empty", func() bool { return q.Count("outbox_pending") == 0 })
+		q.await("the outbox is empty", func() bool { q.runTask("outbox"); return q.Count("outbox_pending") == 0 })
 		q.Want(q.pushed("0", id), queentype.Duplicate)
 		q.Must(q.settle(p, id, queentype.AckCompleted))
 		r := q.popRequest(9)
@@ -399,6 +398,8 @@ func completeBesideARefusal(q receipts) {
 func TestTheSweepRunsByItself(t *testing.T) {
 	t.Parallel()
 	runCases(t, map[string]func(topic){"by key": func(q topic) {
+		q.StartTasks("receipts")
+		q.other.StartTasks("receipts")
 		r := receipts{jobs: jobs{topic: q}, app: storetest.Pool(q.T, q.DB)}
 		q.pushKeyed("abc", "kkl")
 		q.Want(r.try(q.popByKey(9, "a1 c1"), "a"), accepted)

@@ -35,7 +35,7 @@ func TestAShareFetchWithoutWaiterSlotsPolls(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
 	log := enginetest.OpenStoredLog(t, db, func(c *queen.Config) { c.WaitersMax = 1 })
-	waitingFetch(newTopic(log, enginetest.Open(t, storetest.Open(t, db), enginetest.ManualMaintenance), "t"))
+	waitingFetch(newTopic(log, enginetest.Open(t, storetest.Open(t, db)), "t"))
 }
 
 func fetchLimits(q topic) {
@@ -98,7 +98,8 @@ func lastAttempt(q topic) {
 	q.set("queen.dead.letters.enable", "false")
 	q.Want(q.fetch("b", 9), "3-3x2 b3")
 	q.expire()
-	q.await("the sweep", func() bool { return q.rows("share_ranges") == 0 })
+	q.runTask("lock_expiry")
+	q.Want(q.rows("share_ranges"), 0)
 	q.Want(q.letters(), "[0:v0:1:rejected by the consumer 1:v1:2:not completed after 2 deliveries 2:v2:2:not completed after 2 deliveries; last error: its lease expired]")
 }
 

@@ -210,7 +210,8 @@ func deleteCompleted(q topic) {
 	q.push("0", "e")
 	q.Must(q.settle(q.pop(9, "e1"), "e", queentype.AckFailed))
 	q.trim(5)
-	q.await("the sweep", func() bool { return q.waits() == "" })
+	q.runTask("lock_expiry")
+	q.Want(q.waits(), "")
 	q.Want(enginetest.DepthOf(q.T, q.Broker, q.name, &q.name), " 0=0 1=0")
 }
 

@@ -1,9 +1,11 @@
 package consume_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -16,6 +18,7 @@ import (
 	"queenmq/queen/internal/logtest"
 	"queenmq/queen/internal/record"
 	"queenmq/queen/queentype"
+	"queenmq/store/delay"
 	"queenmq/store/storetest"
 )
 
@@ -32,7 +35,7 @@ type topic struct {
 func runCases(t *testing.T, cases map[string]func(topic)) {
 	t.Helper()
 	db := storetest.Isolated(t)
-	log, other := enginetest.OpenStoredLog(t, db), enginetest.Open(t, storetest.Open(t, db), enginetest.ManualMaintenance)
+	log, other := enginetest.OpenStoredLog(t, db), enginetest.Open(t, storetest.Open(t, db))
 	for name, run := range cases {
 		t.Run(name, func(t *testing.T) {
 			log.T = t
@@ -82,6 +85,26 @@ func (q topic) wantErr(got, want error) {
 func (q topic) await(what string, done func() bool) {
 	q.T.Helper()
 	poll.Until(q.T, what, done)
+}
+
+// runTask runs one round of a task at each broker.
+func (q topic) runTask(name string) {
+	q.T.Helper()
+	q.RunTask(q.T, name)
+	q.other.RunTask(q.T, name)
+}
+
+// repeatTasks runs rounds of the tasks at both brokers until the case ends, so that later cases do not meet them.
+func (q topic) repeatTasks(names ...string) {
+	var wg sync.WaitGroup
+	q.T.Cleanup(wg.Wait)
+	wg.Go(func() {
+		for ctx := q.T.Context(); delay.Sleep(ctx, 20*time.Millisecond) == nil; {
+			for _, name := range names {
+				_, _ = q.Background.RunRound(context.WithoutCancel(ctx), name), q.other.Background.RunRound(context.WithoutCancel(ctx), name)
+			}
+		}
+	})
 }
 
 // produce appends batches of the given lengths to partition 0.

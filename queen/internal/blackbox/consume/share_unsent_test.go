@@ -138,7 +138,7 @@ func interceptedTopic(t *testing.T) (q topic, intercept func(text string, hook f
 		return hook == nil || (*hook)(request)
 	})
 	log := enginetest.OpenStoredLog(t, db)
-	other := enginetest.Open(t, lossy, enginetest.ManualMaintenance, func(c *queen.Config) { c.WriteTimeout = time.Second })
+	other := enginetest.Open(t, lossy, func(c *queen.Config) { c.WriteTimeout = time.Second })
 	return newTopic(log, other, "intercepted").limited().elsewhere(), func(text string, hook func() bool) {
 		current.Store(new(func(request []byte) bool { return !bytes.Contains(request, []byte(text)) || hook() }))
 	}

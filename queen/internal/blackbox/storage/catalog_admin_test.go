@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
@@ -17,7 +16,7 @@ import (
 func TestAddedPartitionsAreVisibleOnEveryBroker(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
-	e, other := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db), func(c *queen.Config) { c.CatalogEvery = 1 << 50 })
+	e, other := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))
 	enginetest.CreateTopic(t, e, "t", 2)
 	enginetest.AppendBatch(t, other, enginetest.At("t", 1), enginetest.KafkaBatch(t, 1))
 	f := func(count int, validate bool, want int, is error) {
@@ -139,7 +138,7 @@ func TestAllQueuesIsNeverStale(t *testing.T) {
 func TestQueuesHasTheOptionsThatAnotherBrokerHasSet(t *testing.T) {
 	t.Parallel()
 	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
-	stale := enginetest.Open(t, storetest.Open(t, e.DB), func(c *queen.Config) { c.CatalogEvery = 1 << 50 })
+	stale := enginetest.Open(t, storetest.Open(t, e.DB))
 	enginetest.PushOne(t, stale, "q", "a")
 	setLease := func(seconds int) {
 		e.Must(enginetest.ErrorOf(e.Configure(t.Context(), "q", queentype.OptionsPatch{Merge: true, LeaseSeconds: &seconds})))

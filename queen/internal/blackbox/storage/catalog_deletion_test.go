@@ -18,7 +18,7 @@ import (
 
 // noRefresh stops the background tasks that would find a deletion sooner or later.
 func noRefresh(c *queen.Config) {
-	c.CatalogEvery, c.PollMax, c.RetentionEvery = time.Hour, time.Hour, time.Hour
+	c.PollMax = time.Hour
 }
 
 func mustDelete(t *testing.T, e *enginetest.Broker, name string) {
@@ -187,8 +187,7 @@ func TestCachedMetadataIsServedDuringAnOutage(t *testing.T) {
 func TestADeletionEndsWaitingFetchesAtEveryBroker(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
-	noSweep := func(c *queen.Config) { c.RetentionEvery = time.Hour }
-	a, b := enginetest.Open(t, db, noSweep), enginetest.Open(t, storetest.Open(t, db), noSweep)
+	a, b := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))
 	enginetest.CreateTopic(t, a, "t", 1)
 	var wg sync.WaitGroup
 	for _, e := range []*enginetest.Broker{a, b} {

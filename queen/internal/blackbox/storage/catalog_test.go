@@ -131,7 +131,7 @@ func TestFailedLookupIsNotAMissingQueue(t *testing.T) {
 func TestDeleteByNameIgnoresStaleCache(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
-	stale := enginetest.Open(t, db, func(c *queen.Config) { c.CatalogEvery = 1 << 50 })
+	stale := enginetest.Open(t, db)
 	other := enginetest.Open(t, storetest.Open(t, db))
 	push := func(e *enginetest.Broker) {
 		t.Helper()

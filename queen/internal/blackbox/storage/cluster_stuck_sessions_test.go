@@ -15,7 +15,7 @@ import (
 func TestOnlyTheStuckSessionsOfThisInstallationAreEnded(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
-	e := enginetest.Open(t, db, enginetest.ManualMaintenance)
+	e := enginetest.Open(t, db)
 	if _, err := storetest.Pool(t, db).Exec(t.Context(), `CREATE SCHEMA other; CREATE TABLE other.cluster AS SELECT 1`); err != nil {
 		t.Fatal(err)
 	}

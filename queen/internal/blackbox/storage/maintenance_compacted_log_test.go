@@ -25,7 +25,7 @@ import (
 // As after retention, the result is a duplicate with an offset but no message id.
 func TestDuplicateOfACompactedMessageHasNoID(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
+	e := enginetest.Open(t, storetest.Isolated(t))
 	yes, ratio := true, 0.0
 	if _, err := e.Configure(t.Context(), "q", queentype.OptionsPatch{CleanupCompact: &yes, DirtyRatioMin: &ratio, Configs: map[string]*string{"segment.bytes": new("14")}}); err != nil {
 		t.Fatal(err)
@@ -60,7 +60,7 @@ func TestDuplicateOfACompactedMessageHasNoID(t *testing.T) {
 // AutoAck.
 func TestPopSkipsCompactedGaps(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
+	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.CompactedTopic(t, e, "t")
 	many := make([]enginetest.Pair, 3000)
 	for i := range many {
@@ -120,7 +120,7 @@ func TestEpochsOutliveTheirRecords(t *testing.T) {
 	if _, err := storetest.Pool(t, db).Exec(t.Context(), `UPDATE cluster SET epoch = 9`); err != nil {
 		t.Fatal(err)
 	}
-	e := enginetest.Open(t, storetest.Open(t, db), enginetest.ManualMaintenance)
+	e := enginetest.Open(t, storetest.Open(t, db))
 	now := e.Cluster().Epoch
 	if now < 9 {
 		t.Fatalf("the epoch is %d, want at least 9", now)
@@ -161,7 +161,7 @@ func TestEpochsOutliveTheirRecords(t *testing.T) {
 
 func TestTimestampLookupsIgnoreCompactedRecords(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
+	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.CompactedTopic(t, e, "t")
 	now := time.Now().UnixMilli()
 	for i, ms := range []int64{100, 900, 300, 500, 200} { // 900 is superseded
@@ -209,7 +209,7 @@ func TestTimestampLookupsIgnoreCompactedRecords(t *testing.T) {
 func TestCompactionIsSeenThroughEveryBroker(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
-	a, b := enginetest.Open(t, db, enginetest.ManualMaintenance), enginetest.Open(t, storetest.Open(t, db), enginetest.ManualMaintenance)
+	a, b := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))
 	enginetest.CompactedTopic(t, a, "t")
 	add := func(e *enginetest.Broker, value string) {
 		t.Helper()
@@ -256,7 +256,7 @@ func TestCompactionIsSeenThroughEveryBroker(t *testing.T) {
 // Retention by size uses the size after compaction.
 func TestRetentionBySizeOfACompactedLog(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
+	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.CompactedTopic(t, e, "t", func(o *queentype.QueueOptions) { o.CleanupDelete = true })
 	enginetest.AppendPairs(t, e, "t", enginetest.KeyValue("z", "1"))
 	for i := range 20 {

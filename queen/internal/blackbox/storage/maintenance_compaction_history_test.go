@@ -11,7 +11,6 @@ import (
 	"strconv"
 	"sync"
 	"testing"
-	"time"
 
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
@@ -37,7 +36,7 @@ func TestTheLatestValueIsReadableWhileTwoBrokersCompact(t *testing.T) {
 
 func testLatestWhileCompacting(t *testing.T, tombstoneRetentionMs int64, readBytes int) {
 	db := storetest.Isolated(t)
-	fast := func(c *queen.Config) { c.CompactEvery, c.CompactKeysMax = time.Hour, 20 }
+	fast := func(c *queen.Config) { c.CompactKeysMax = 20 }
 	brokers := []*enginetest.Broker{enginetest.Open(t, db, fast), enginetest.Open(t, storetest.Open(t, db), fast)}
 	enginetest.CompactedTopic(t, brokers[0], "t", func(o *queentype.QueueOptions) { o.TombstoneRetentionMs = tombstoneRetentionMs })
 	const keys, writes = 40, 200

@@ -22,7 +22,7 @@ func TestCompactionKeepsLatestRecordsAndTheirOffsets(t *testing.T) {
 	for codec, name := range record.CodecNames {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
+			e := enginetest.Open(t, storetest.Isolated(t))
 			enginetest.CompactedTopic(t, e, "t")
 			add := func(pairs ...enginetest.Pair) {
 				enginetest.AppendBatch(t, e, enginetest.At("t", 0), enginetest.PairsBatch(t, int8(codec), pairs...))
@@ -55,7 +55,7 @@ func TestCompactionKeepsLatestRecordsAndTheirOffsets(t *testing.T) {
 
 func TestCompactionRespectsLagAndDirtyRatio(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
+	e := enginetest.Open(t, storetest.Isolated(t))
 	all := []string{"0 a=1", "1 a=2", "2 b=1"}
 	write := func(topic string) {
 		enginetest.AppendPairs(t, e, topic, enginetest.KeyValue("a", "1"))
@@ -89,7 +89,7 @@ func TestCompactionRespectsLagAndDirtyRatio(t *testing.T) {
 // Several passes give the same result as one.
 func TestCompactionOfMoreKeysThanFit(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance, func(c *queen.Config) { c.CompactKeysMax = 7 })
+	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.CompactKeysMax = 7 })
 	enginetest.CompactedTopic(t, e, "t")
 	for i := range 300 {
 		enginetest.AppendPairs(t, e, "t", enginetest.KeyValue(strconv.Itoa(i%100), strconv.Itoa(i)), enginetest.KeyValue("x", strconv.Itoa(i)))
@@ -110,7 +110,7 @@ func TestCompactionOfMoreKeysThanFit(t *testing.T) {
 // Records without a key predate the policy, and nothing can supersede them.
 func TestCompactionLeavesRecordsWithoutKey(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
+	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.CreateTopic(t, e, "t", 1)
 	noKey, _ := segment.AppendNative(nil, []*queentype.Message{{Value: []byte("1")}, {Value: []byte("2")}}, time.Now(), 1<<20)
 	enginetest.AppendBatch(t, e, enginetest.At("t", 0), noKey)
@@ -127,7 +127,7 @@ func TestCompactionLeavesRecordsWithoutKey(t *testing.T) {
 // An abandoned call may run after later calls. It must replace only unchanged segments.
 func TestALateCompactionChangesNothing(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
+	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.CompactedTopic(t, e, "t")
 	enginetest.AppendPairs(t, e, "t", enginetest.KeyValue("a", "1"), enginetest.KeyValue("b", "1"), enginetest.KeyValue("c", "1"))
 	enginetest.AppendPairs(t, e, "t", enginetest.KeyValue("a", "2"))
@@ -182,7 +182,7 @@ func TestALateCompactionChangesNothing(t *testing.T) {
 
 func TestKeylessRecordsAreRejectedByIndex(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
+	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.CompactedTopic(t, e, "t", func(o *queentype.QueueOptions) { o.LogAppendTime = true })
 	batch, _ := segment.AppendNative(nil, []*queentype.Message{{Key: []byte("a")}, {Value: []byte("1")}, {Key: []byte(""), Value: []byte("2")}, {Value: []byte("3")}}, time.Now(), 1<<20)
 	_, err := e.Append(t.Context(), []queentype.AppendItem{{Partition: enginetest.At("t", 0), Batch: batch}})[0].Result(t.Context())

@@ -1,8 +1,6 @@
 package storage_test
 
 import (
-	"context"
-	"log/slog"
 	"testing"
 	"time"
 
@@ -11,7 +9,6 @@ import (
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/maintenance"
-	"queenmq/queen/internal/task"
 	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
 )
@@ -42,7 +39,7 @@ func expiredSegments(t *testing.T, e *enginetest.Broker, ref queentype.Partition
 
 func TestOneRetentionRoundDeletesAllExpiredSegments(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.RetentionEvery = time.Hour })
+	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.CreateTopic(t, e, "t", 1)
 	const n = 2*maintenance.RetentionRowsMax + 7
 	expiredSegments(t, e, enginetest.At("t", 0), n)
@@ -74,7 +71,7 @@ func TestRetentionDoesNotFollowTheWorkersOfABusyQueue(t *testing.T) {
 func TestRetentionResumesWhereTheLastRoundEnded(t *testing.T) {
 	t.Parallel()
 	const n = maintenance.RetentionRoundMax/3 + 5
-	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.RetentionEvery = time.Hour })
+	e := enginetest.Open(t, storetest.Isolated(t))
 	for _, topic := range []string{"s", "t", "u"} {
 		enginetest.CreateTopic(t, e, topic, n)
 	}
@@ -98,7 +95,7 @@ func TestRetentionContinuesPastALockedPartition(t *testing.T) {
 	cfg := storetest.IsolatedConfig(t)
 	cfg.LockTimeout = 50 * time.Millisecond
 	db := storetest.OpenConfig(t, cfg)
-	e := enginetest.Open(t, db, func(c *queen.Config) { c.RetentionEvery = time.Hour })
+	e := enginetest.Open(t, db)
 	enginetest.CreateTopic(t, e, "t", 2)
 	expiredSegments(t, e, enginetest.At("t", 0), 3)
 	expiredSegments(t, e, enginetest.At("t", 1), 3)
@@ -133,10 +130,6 @@ func TestRetentionContinuesWhileALargeQueueIsRemoved(t *testing.T) {
 	}
 
 	// The next rounds follow at once, not in an hour.
-	ctx, stop := context.WithCancel(t.Context())
-	running := task.NewRunner(slog.New(slog.DiscardHandler), nil)
-	running.Start(ctx, e.Retention.Task())
-	defer running.Wait()
-	defer stop()
+	e.StartTasks("retention")
 	poll.Until(t, "the removal", removed)
 }

@@ -30,8 +30,8 @@ func TestASlowResponseDoesNotBringCompactedRecordsBack(t *testing.T) {
 					<-resume
 				}
 				return true
-			}), enginetest.ManualMaintenance)
-			other := enginetest.Open(t, db, enginetest.ManualMaintenance)
+			}))
+			other := enginetest.Open(t, db)
 			enginetest.CompactedTopic(t, e, "t")
 			at, batch := enginetest.At("t", 0), enginetest.PairsBatch(t, logtest.CodecNone, enginetest.KeyValue("k", removed))
 			read := func() queentype.ReadAnswer {

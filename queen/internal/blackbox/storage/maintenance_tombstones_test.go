@@ -14,7 +14,7 @@ import (
 
 func TestTombstonesAreKeptUntilTheyExpire(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
+	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.CompactedTopic(t, e, "t", func(o *queentype.QueueOptions) { o.TombstoneRetentionMs = 3_600_000 })
 	enginetest.AppendPairs(t, e, "t", enginetest.KeyValue("a", "1"), enginetest.KeyValue("b", "1"))
 	enginetest.AppendPairs(t, e, "t", enginetest.KeyValue("a", ""))
@@ -74,7 +74,7 @@ func expireTombstones(t *testing.T, db *store.DB) {
 // Without the last record, a consumer could never reach the log end.
 func TestATombstoneAtTheEndOfTheLogStays(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance)
+	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.CompactedTopic(t, e, "t", func(o *queentype.QueueOptions) { o.TombstoneRetentionMs, o.CompactionLagMaxMs = 0, 1 })
 	enginetest.AppendPairs(t, e, "t", enginetest.KeyValue("a", "1"))
 	enginetest.AppendPairs(t, e, "t", enginetest.KeyValue("b", ""), enginetest.KeyValue("a", ""))

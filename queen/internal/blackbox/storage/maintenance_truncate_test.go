@@ -3,11 +3,9 @@ package storage_test
 import (
 	"errors"
 	"testing"
-	"time"
 
 	"github.com/google/uuid"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
@@ -71,7 +69,7 @@ func TestTruncateKeepsIDsDeduplicated(t *testing.T) {
 func TestTruncateFollowsAPolicyThatAnotherBrokerHasJustSet(t *testing.T) {
 	t.Parallel()
 	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
-	stale := enginetest.Open(t, storetest.Open(t, e.DB), func(c *queen.Config) { c.CatalogEvery = time.Hour })
+	stale := enginetest.Open(t, storetest.Open(t, e.DB))
 	enginetest.CreateTopic(t, e.Broker, "t", 1)
 	enginetest.AppendPairs(t, stale, "t", enginetest.KeyValue("k", "v"))
 	for _, want := range []queentype.Truncated{{LogStart: -1, Err: queentype.ErrPolicy}, {LogStart: 1}} {

@@ -107,7 +107,7 @@ func TestBatchesAgreeWithSinglePartitions(t *testing.T) {
 	t.Parallel()
 	const partitions = 503
 	db := storetest.Isolated(t)
-	e := enginetest.Open(t, db, enginetest.ManualMaintenance)
+	e := enginetest.Open(t, db)
 	written := []int32{0, 1, 2, 499, 500, 502}
 	for _, topic := range []string{"batched", "single"} {
 		enginetest.CreateTopic(t, e, topic, partitions)

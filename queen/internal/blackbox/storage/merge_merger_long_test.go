@@ -28,7 +28,7 @@ func TestMergingIsInvisible(t *testing.T) {
 	l.Want(l.Count("log_txns"), 300)
 	l.Want(enginetest.PushOne(t, l.Broker, "q", "id-7").MessageID, before[7].ID)
 
-	enginetest.AckAll(t, enginetest.Open(t, storetest.Open(t, l.DB), enginetest.ManualMaintenance), leased, queentype.AckCompleted)
+	enginetest.AckAll(t, enginetest.Open(t, storetest.Open(t, l.DB)), leased, queentype.AckCompleted)
 	l.Want(l.Count("cursors WHERE next_offset = 2"), 1)
 	_, offsets := pop(l, queentype.PopRequest{Group: "late", Batch: 2, From: before[100].CreatedAt})
 	l.Want(offsets, "[101 102]")
@@ -49,7 +49,7 @@ func TestMergingRacesEverything(t *testing.T) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer stop.Store(true)
-	for _, b := range []*enginetest.Broker{l.Broker, enginetest.Open(t, storetest.Open(t, l.DB), eager, enginetest.ManualMaintenance)} {
+	for _, b := range []*enginetest.Broker{l.Broker, enginetest.Open(t, storetest.Open(t, l.DB), eager)} {
 		wg.Go(func() {
 			for !stop.Load() && !t.Failed() {
 				if err := b.Merger.MergeOnce(t.Context(), enginetest.AnyPartition); err != nil {

@@ -166,7 +166,7 @@ func TestTimeLookupReservesTheMemoryOfItsSegment(t *testing.T) {
 				enginetest.AppendBatch(t, w.Broker, partition, logtest.ValuesBatch(t, 0, at, values...))
 			}
 			w.Must(w.Truncate(t.Context(), []queentype.Truncation{{Partition: partition, Before: c.start}})[0].Err)
-			f := openOn(t, storetest.Open(t, w.DB), w.dir, false, enginetest.ManualMaintenance)
+			f := openOn(t, storetest.Open(t, w.DB), w.dir, false)
 			free := f.ResponseBudget.Left()
 			var reserved atomic.Int64 // during the last read
 			f.onRead.Store(new(hook(func(context.Context) error {

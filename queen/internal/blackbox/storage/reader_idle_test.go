@@ -28,7 +28,7 @@ func TestAnIdleFetcherReadsOnceHoweverSlowTheDatabase(t *testing.T) {
 		}
 		return true
 	}), func(c *queen.Config) {
-		c.WatchFor, c.PollMax, c.RetentionEvery, c.CompactEvery = time.Hour, time.Hour, time.Hour, time.Hour
+		c.WatchFor, c.PollMax = time.Hour, time.Hour
 	})
 	enginetest.CreateTopic(t, e, "t", 2)
 	for i, lastEpoch := range []int32{-1, e.Cluster().Epoch - 1} {

@@ -17,7 +17,7 @@ import (
 func TestSizesExcludeDeletedRecords(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
-	e := enginetest.Open(t, db, enginetest.ManualMaintenance)
+	e := enginetest.Open(t, db)
 	enginetest.CompactedTopic(t, e, "t", func(o *queentype.QueueOptions) { o.CleanupDelete = true })
 	size := func() int64 {
 		t.Helper()

@@ -59,7 +59,7 @@ func TestCacheSeesRemoteRecordDeletion(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			db := storetest.Isolated(t)
-			e := enginetest.Open(t, db, change, func(c *queen.Config) { c.RetentionEvery = time.Hour }) // retention must not reveal the deletion
+			e := enginetest.Open(t, db, change)
 			enginetest.CreateTopic(t, e, "t", 1)
 			for range 4 {
 				enginetest.AppendBatch(t, e, enginetest.At("t", 0), enginetest.KafkaBatch(t, 1))

@@ -189,7 +189,7 @@ func TestLogStartHasNoNewerEpochThanItsRecords(t *testing.T) {
 func TestEpochEndsOfManyPartitionsShareAQuery(t *testing.T) {
 	t.Parallel()
 	proxy, db := enginetest.OpenThroughProxy(t)
-	e := enginetest.Open(t, db, enginetest.ManualMaintenance)
+	e := enginetest.Open(t, db)
 	const partitions = 200
 	enginetest.CreateTopic(t, e, "t", partitions)
 	enginetest.PushTo(t, e, "t", "7", 2)

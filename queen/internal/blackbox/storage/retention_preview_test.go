@@ -13,7 +13,7 @@ import (
 // The judge is retention itself, and a count of the messages that each group has completed.
 func TestAPreviewCountsWhatRetentionThenDeletes(t *testing.T) {
 	t.Parallel()
-	l := enginetest.OpenStoredLog(t, storetest.Isolated(t), enginetest.ManualMaintenance)
+	l := enginetest.OpenStoredLog(t, storetest.Isolated(t))
 	var deleting int
 	for seed := range uint64(24) {
 		random, queue := rand.New(rand.NewPCG(seed, 0)), fmt.Sprint("q", seed)
@@ -65,7 +65,7 @@ func TestAPreviewCountsWhatRetentionThenDeletes(t *testing.T) {
 
 func TestAPreviewCountsWhatOnlyTheFormerWorkersLack(t *testing.T) {
 	t.Parallel()
-	l := enginetest.OpenStoredLog(t, storetest.Isolated(t), enginetest.ManualMaintenance)
+	l := enginetest.OpenStoredLog(t, storetest.Isolated(t))
 	l.Must(enginetest.ErrorOf(l.Configure(t.Context(), "q", queentype.OptionsPatch{DeleteCompleted: new(true)})))
 	enginetest.PushTo(t, l.Broker, "q", "p", 3)
 	enginetest.PopBatch(t, l.Broker, queentype.PopRequest{Queue: "q", Group: "sink", Batch: 3, AutoAck: true})

@@ -36,6 +36,9 @@ type limited struct {
 	sql     *pgxpool.Pool
 }
 
+// limitTasks measure the storage, and free it.
+var limitTasks = []string{"storage_limit", "storage_vacuum", "storage_idle_groups", "retention", "trimming", "catalog"}
+
 func withLimit(bytes int64) func(*queen.Config) {
 	return func(c *queen.Config) { c.StorageBytesMax, c.RetentionEvery = bytes, 50*time.Millisecond }
 }
@@ -55,7 +58,7 @@ func compacted(t *testing.T, db *store.DB) *store.DB {
 func openLimited(t *testing.T, db *store.DB, limits ...int64) limited {
 	l := limited{T: t, sql: storetest.Pool(t, db)}
 	for _, bytes := range limits {
-		l.brokers = append(l.brokers, enginetest.Open(t, storetest.Open(t, db), withLimit(bytes)))
+		l.brokers = append(l.brokers, enginetest.Open(t, storetest.Open(t, db), withLimit(bytes)).StartTasks(limitTasks...))
 	}
 	l.Broker = l.brokers[0]
 	return l

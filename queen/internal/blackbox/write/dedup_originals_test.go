@@ -22,7 +22,7 @@ func TestALargeResendToACompactedTopicEnds(t *testing.T) {
 	t.Parallel()
 	const messages, perPush = 3000, 100
 	db := storetest.Isolated(t)
-	first := enginetest.Open(t, db, enginetest.ManualMaintenance)
+	first := enginetest.Open(t, db)
 	enginetest.CompactedTopic(t, first, "prices", headerIDs)
 	var updates []queentype.Message
 	noise := rand.NewChaCha8([32]byte{})
@@ -59,7 +59,7 @@ func TestALargeResendToACompactedTopicEnds(t *testing.T) {
 		}
 		reads.Add(1)
 		return !readsFail.Load()
-	}), enginetest.ManualMaintenance)
+	}))
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute) // only ends a hang; the count of reads is the measure
 	defer cancel()
 	for _, fail := range []bool{false, true} {

@@ -48,7 +48,7 @@ func (r resend) run(t testing.TB, db *store.DB, kafka bool, count int, measure f
 		}
 	}
 	open := func() *enginetest.Broker {
-		return enginetest.Open(t, db, enginetest.ManualMaintenance, func(c *queen.Config) { c.DedupCacheOff, c.CatalogEvery = r.cacheOff, time.Hour })
+		return enginetest.Open(t, db, func(c *queen.Config) { c.DedupCacheOff = r.cacheOff })
 	}
 	e, q := open(), queentype.NewQueue{Name: fmt.Sprint("t", topicCount.Add(1)), Partitions: 1, Options: queentype.TopicOptions()}
 	headerIDs(&q.Options)

@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
@@ -77,7 +76,7 @@ func TestScopeChangeAppliesToLaterIDs(t *testing.T) {
 	q.wantPush("new 0@0, new 0@1", "0/old", "0/other")
 	// A second broker has the old scope in its catalog.
 	stale := q
-	stale.e = enginetest.Open(t, storetest.Open(t, q.e.DB), func(c *queen.Config) { c.CatalogEvery = time.Hour })
+	stale.e = enginetest.Open(t, storetest.Open(t, q.e.DB))
 	stale.wantPush("new 1@0", "1/warm")
 	q.set(queentype.OptionsPatch{DedupQueueWide: new(true)})
 	q.wantFound("old", "0@0 stored counts")
@@ -99,7 +98,7 @@ func TestQueueScopeKeepsTheLimitsOfTheWindow(t *testing.T) {
 	q.wantPush("new 1@0, duplicate 0@1", "1/brief", "1/a")
 	q.set(queentype.OptionsPatch{DedupMaxIDs: new(int64(1))})
 	q.wantPush("new 1@1, duplicate 0@2", "1/a", "1/b")
-	enginetest.PassAnHour(t, q.e.DB)
+	storetest.NewClock(t, q.e.DB).Advance(time.Hour)
 	q.wantPush("new 1@2", "1/b")
 	q.wantPush("duplicate 1@2", "0/b")
 }
@@ -131,7 +130,8 @@ func TestConcurrentWritersStoreEachIDOnceWithoutADeadlock(t *testing.T) {
 	t.Parallel()
 	const ids, writers = 600, 6
 	q := newTopic(t, openTopic(t), headerIDs, queueWide)
-	second := enginetest.Open(t, storetest.Open(t, q.e.DB))
+	q.e.StartTasks("timers", "outbox")
+	second := enginetest.Open(t, storetest.Open(t, q.e.DB)).StartTasks("timers", "outbox")
 	var stored atomic.Int64
 	var wg sync.WaitGroup
 	for w := range writers {

@@ -197,7 +197,7 @@ func TestBatchesBehindADeadlockGetItsError(t *testing.T) {
 func TestEveryBrokerKnowsTheLoserOfADeadlock(t *testing.T) {
 	t.Parallel()
 	db := enginetest.OpenNamed(t)
-	here, elsewhere := enginetest.Open(t, db, enginetest.ManualMaintenance), enginetest.Open(t, storetest.Open(t, db), enginetest.ManualMaintenance)
+	here, elsewhere := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))
 	q := newTopic(t, here, headerIDs, queueWide)
 	q.producer("bystander", false).sendIDs(nil, 0, "z")
 	old, young := q.producer("old", false), q.producer("young", false)
@@ -241,6 +241,7 @@ func TestHeldIDKeepsTheOrderOfNativeWrites(t *testing.T) {
 func TestSQLAndTimersWaitForATransaction(t *testing.T) {
 	t.Parallel()
 	e := openTopic(t)
+	e.StartTasks("timers", "outbox")
 	for _, write := range []func(topic, ...string){topic.pushFromSQL, topic.schedule} {
 		for end, want := range map[bool]string{commit: "a b x", abort: "a x b"} {
 			q := newTopic(t, e, headerIDs, queueWide)
@@ -297,7 +298,7 @@ func TestRecordsThatAResendCouldStoreAgainAreCounted(t *testing.T) {
 func TestLateAttemptCannotRepeatAMessageBesideAReleasedID(t *testing.T) {
 	t.Parallel()
 	proxy, db := enginetest.OpenThroughProxy(t)
-	q := newTopic(t, enginetest.Open(t, db, enginetest.ManualMaintenance), headerIDs)
+	q := newTopic(t, enginetest.Open(t, db), headerIDs)
 	p := q.producer("p", true).sendIDs(nil, 0, "held-id")
 	deliver := proxy.Delay(t, "without an id")
 	errs := q.together(q.plain("without an id"), queentype.AppendItem{Partition: q.at(0), Batch: idBatch(t, nil, "held-id")})

@@ -87,6 +87,7 @@ func TestRecurringJobPushesItsOwnIDWithItsAck(t *testing.T) {
 func TestUntilCompletedOnEveryPath(t *testing.T) {
 	t.Parallel()
 	q := newTopic(t, openTopic(t), headerIDs, untilCompleted)
+	q.e.StartTasks("timers", "outbox")
 	writes := []func(){
 		func() { wantErr(t, enginetest.ErrorOf(q.produceIDs(0, "job")), nil) },
 		func() { q.producer("p", true).sendIDs(nil, 0, "job").end(commit) },

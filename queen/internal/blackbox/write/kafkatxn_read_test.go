@@ -44,6 +44,7 @@ func TestOnlyCommittedRecordsAreVisible(t *testing.T) {
 func TestEveryWriteKeepsTheLastStableOffset(t *testing.T) {
 	t.Parallel()
 	q := newTopic(t, openTopic(t))
+	q.e.StartTasks("timers", "outbox")
 	p := q.producer("p", true)
 	wantErr(t, q.append(q.plain("before"), p.item(0, "open"), q.plain("after")), nil)
 	q.wantVisible("[before]")

@@ -149,6 +149,7 @@ func TestTimeoutsAndForcedAborts(t *testing.T) {
 	t.Parallel()
 	registry := prometheus.NewRegistry()
 	q := newTopic(t, openTopic(t, func(c *queen.Config) { c.Registry = registry }))
+	q.e.StartTasks("transaction_timeouts")
 	v1, v2 := q.producer("v1", false).send(0, "a"), q.producer("v2", true).send(0, "b")
 	q.exec(`UPDATE transactional_ids SET started_at = now() - interval '1 hour'`)
 	p := q.producer("live", true).send(0, "c")
@@ -181,6 +182,7 @@ func TestTimeoutsAndForcedAborts(t *testing.T) {
 func TestUnusedIDsExpire(t *testing.T) {
 	t.Parallel()
 	q := newTopic(t, openTopic(t, func(c *queen.Config) { c.TxnIDExpiry = time.Millisecond }))
+	q.e.StartTasks("transaction_ids")
 	q.exec(`INSERT INTO transactional_ids (id, producer_id, timeout_ms, started_at, state)
 		SELECT n::text::bytea, n, 3600000, now(), CASE n % 2 WHEN 0 THEN 'Ongoing' ELSE 'Empty' END FROM generate_series(1, 2200) n`)
 	poll.Until(t, "only open transactions to remain", func() bool {

@@ -14,7 +14,7 @@ import (
 func TestTransactionsInEachStorageMode(t *testing.T) {
 	t.Parallel()
 	dir := objects.Directory(t.TempDir())
-	e := enginetest.Open(t, storetest.Isolated(t), enginetest.ManualMaintenance, func(c *queen.Config) { c.ObjectStore, c.DirectBytesMin = dir, 1 })
+	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.ObjectStore, c.DirectBytesMin = dir, 1 })
 	// The end offsets of the rows; * marks a row in an object. 3 is the abort marker, and 6 is open.
 	for mode, want := range map[string]string{"database": "2 3 5 6 7", "tiered": "2* 3 5* 6 7", "direct": "0* 1* 2* 3 4* 5* 6* 7*"} {
 		q := newTopic(t, e, func(o *queentype.QueueOptions) { o.Configs = map[string]string{queentype.StorageConfig: mode} })

@@ -9,7 +9,6 @@ import (
 
 	"pgregory.net/rapid"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/kv"
 	"queenmq/queen/queentype"
@@ -156,7 +155,7 @@ func TestOneOfManyWinsAKey(t *testing.T) {
 func TestPurgeDeletesExpiredKeys(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
-	e := enginetest.Open(t, db, func(c *queen.Config) { c.RetentionEvery = time.Hour })
+	e := enginetest.Open(t, db)
 	pool := storetest.Pool(t, db)
 	var ops []queentype.KVOp
 	for i := range 20 {

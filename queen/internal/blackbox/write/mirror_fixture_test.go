@@ -35,7 +35,7 @@ func openMirror(t *testing.T, change ...func(*queen.Config)) mirrored {
 
 // second returns another broker whose catalog is not refreshed.
 func (m mirrored) second() mirrored {
-	return mirrored{enginetest.OpenStoredLog(m.T, storetest.Open(m.T, m.DB), func(c *queen.Config) { c.CatalogEvery = time.Hour })}
+	return mirrored{enginetest.OpenStoredLog(m.T, storetest.Open(m.T, m.DB))}
 }
 
 func (m mirrored) begin(topic string) error {

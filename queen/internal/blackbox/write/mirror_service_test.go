@@ -95,6 +95,7 @@ func TestSQLRefusesTheWritesOfAStaleBroker(t *testing.T) {
 func TestOutboxRowsAndTimersWaitForThePromotion(t *testing.T) {
 	t.Parallel()
 	m := openMirror(t)
+	m.StartTasks("timers", "outbox", "catalog")
 	m.store(item(0, 1, m.batch(0, 0)))
 	m.Exec(`SELECT push('t', '1'), push('other', '1')`)
 	enginetest.Schedule(t, m.Broker, queentype.TimerOp{Queue: "t", Key: "k", Payload: []byte("1")})

@@ -42,7 +42,7 @@ func TestACommitOfTheSourceCanBeRepeated(t *testing.T) {
 	m.Must(err, end("done", producer, 5, true))
 
 	m.Exec(`UPDATE mirror_transactions SET copied_at = now() + interval '1 day' WHERE id = 'aborted'`)
-	enginetest.Open(t, m.DB, func(c *queen.Config) { c.TxnIDExpiry = time.Millisecond })
+	enginetest.Open(t, m.DB, func(c *queen.Config) { c.TxnIDExpiry = time.Millisecond }).StartTasks("transaction_ids")
 	ctx, cancel := enginetest.ContextWithTimeout()
 	defer cancel()
 	for m.Count("mirror_transactions") != 1 {

@@ -13,6 +13,7 @@ func TestPushFollowsACommittedSQLPushOfItsKey(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
 	l := enginetest.OpenStoredLog(t, db)
+	l.StartTasks("outbox")
 	l.Must(enginetest.ErrorOf(l.Configure(t.Context(), "q", queentype.OptionsPatch{Order: new(queentype.OrderKey)})))
 	pool, want := storetest.Pool(t, db), []string{}
 	for i := range 4 {

@@ -168,6 +168,7 @@ func TestPushLocksNoQueueAndFailsNoSerializableTransaction(t *testing.T) {
 func TestSearchForAnIDShowsItsRejection(t *testing.T) {
 	t.Parallel()
 	a := openOutbox(t, storetest.Isolated(t))
+	a.StartTasks("timers")
 	enginetest.PushOne(t, a.Broker, "q", "stored")
 	tx := a.begin(`SELECT push('q', rpad('1', 2000), 'pushed'), schedule('q', 'key', rpad('1', 2000), now(), 'scheduled')`)
 	a.Must(enginetest.ErrorOf(a.Configure(t.Context(), "q", queentype.OptionsPatch{Merge: true, MaxMessageBytes: new(1024)})))

@@ -26,12 +26,14 @@ import (
 // app is an application beside a broker.
 type app struct{ enginetest.StoredLog }
 
-// open starts a broker that does not notice catalog changes by itself.
+// openOutbox starts a broker that publishes the outbox.
 func openOutbox(t *testing.T, db *store.DB, change ...func(*queen.Config)) app {
 	t.Helper()
-	return app{enginetest.OpenStoredLog(t, db, append(change, func(c *queen.Config) {
-		c.CatalogEvery, c.Log = time.Hour, slog.New(slog.NewTextHandler(t.Output(), nil))
+	a := app{enginetest.OpenStoredLog(t, db, append(change, func(c *queen.Config) {
+		c.Log = slog.New(slog.NewTextHandler(t.Output(), nil))
 	})...)}
+	a.StartTasks("outbox")
+	return a
 }
 
 func (a app) run(name string, test func(app)) {
@@ -184,10 +186,11 @@ func TestCompetingBrokersPublishEachRowOnceAndInOrder(t *testing.T) {
 	runner := task.NewRunner(slog.New(slog.DiscardHandler), nil)
 	defer runner.Wait()
 	defer cancel()
-	runner.Start(ctx, outbox.New(outbox.Config{
+	runner.Add(ctx, outbox.New(outbox.Config{
 		DB: b.DB, Log: slog.New(slog.DiscardHandler), Catalog: b.Catalog, Writer: b.Writer, Active: func() bool { return true },
 		BatchBytesMax: 200, PartitionsMax: 1, CallTimeout: time.Minute,
 	}).Task())
+	runner.Start("outbox")
 	var want []int
 	for n := range 400 {
 		a.Exec(`SELECT push('q', to_json($1::integer), partition_name => p) FROM unnest('{a,b}'::text[]) p`, n)

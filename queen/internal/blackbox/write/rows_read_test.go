@@ -99,8 +99,8 @@ type traffic struct {
 func newTraffic(t *testing.T, server *storetest.Server) *traffic {
 	db := storetest.OpenConfig(t, server.Config(t, nil))
 	c := &traffic{
-		topic: topic{t: t, e: enginetest.Open(t, db, enginetest.ManualMaintenance)},
-		other: enginetest.Open(t, storetest.Open(t, db), enginetest.ManualMaintenance), pool: storetest.Pool(t, db),
+		topic: topic{t: t, e: enginetest.Open(t, db)},
+		other: enginetest.Open(t, storetest.Open(t, db)), pool: storetest.Pool(t, db),
 	}
 	c.firstColumns = enginetest.Query[map[string]string](t, db, `
 		SELECT json_object_agg(i.indexrelid::regclass, pg_get_indexdef(i.indexrelid, 1, false)) FROM pg_index i`)

@@ -25,6 +25,7 @@ func TestATimerNeedsItsAuthorsRightsWhenItFires(t *testing.T) {
 	t.Parallel()
 	ctx, db := t.Context(), storetest.Isolated(t)
 	e, users := enginetest.OpenStoredLog(t, db), accesstest.Open(t, access.Config{DB: db})
+	e.StartTasks("timers")
 	headers := []queentype.Header{{Key: "h", Value: []byte("v")}}
 	op := queentype.TimerOp{Queue: "q", Key: "k", Payload: []byte("1"), Headers: headers, Author: authorOf(t, e, users, "ann")}
 	retry := func() { e.Exec(`UPDATE timers SET keyed_due_at = now()`) }
@@ -55,6 +56,7 @@ func TestDeclaringATimerAgainOnlyChangesItsAuthor(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
 	e, users := enginetest.OpenStoredLog(t, db), accesstest.Open(t, access.Config{DB: db})
+	e.StartTasks("timers")
 	ann, bob := authorOf(t, e, users, "ann"), authorOf(t, e, users, "bob")
 	header := []queentype.Header{{Key: "h", Value: []byte("v")}}
 	for _, c := range []struct {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/timer"
 	"queenmq/queen/queentype"
@@ -16,7 +15,7 @@ import (
 
 func TestTimerThatCannotFireIsRefused(t *testing.T) {
 	t.Parallel()
-	e := enginetest.OpenStoredLog(t, storetest.Isolated(t), func(c *queen.Config) { c.CatalogEvery = time.Hour })
+	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
 	ops := []queentype.TimerOp{{Queue: "other", Key: "k", Payload: []byte("1"), Delay: time.Hour}, {Queue: "t", Key: "k", Payload: []byte("1"), Delay: time.Hour}}
 	enginetest.Schedule(t, e.Broker, ops[1])
 	enginetest.CompactedTopic(t, e.Broker, "t")
@@ -36,6 +35,7 @@ func TestTimerThatCannotFireIsRefused(t *testing.T) {
 func TestTimerWithAStoredIDWarnsAndIsCounted(t *testing.T) {
 	t.Parallel()
 	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+	e.StartTasks("timers")
 	enginetest.PushOne(t, e.Broker, "q", "stored")
 	op := func(id string, delay time.Duration) queentype.TimerOp {
 		return queentype.TimerOp{Queue: "q", Key: id + delay.String(), ID: []byte(id), Payload: []byte("1"), Delay: delay}

@@ -19,6 +19,7 @@ func TestTimersAndOutboxRowsAreDeletedWithTheirQueue(t *testing.T) {
 	t.Parallel()
 	ctx, db := t.Context(), storetest.Isolated(t)
 	e := enginetest.OpenStoredLog(t, db)
+	e.StartTasks("timers")
 	enginetest.PushOne(t, e.Broker, "q", "first")
 	e.Exec(`SELECT schedule(q, n, '1', now() + interval '1 day') FROM generate_series(1, 3) n, unnest('{q, other}'::text[]) q;
 		INSERT INTO outbox_rejected (id, pushed_at, reason, queue) VALUES (-1, now(), '', 'q'), (-2, now(), '', 'other')`)
@@ -54,6 +55,7 @@ func TestTimersAndOutboxRowsAreDeletedWithTheirQueue(t *testing.T) {
 func TestABatchThatWasReadBeforeTheDeletionCreatesNoQueue(t *testing.T) {
 	t.Parallel()
 	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+	e.StartTasks("timers")
 	e.Must(timer.Route(t.Context(), e.Scheduler, store.DueTimer{Queue: "timed", Key: "k", ID: []byte("id"), Payload: []byte("1")}),
 		outbox.Route(t.Context(), e.Outbox, store.OutboxRow{ID: 1, Queue: "pushed", Payload: []byte("1")}))
 	e.Want(e.Count("queues"), 0)

@@ -18,6 +18,7 @@ func TestFailingPartitionDelaysNoOtherTimer(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+			e.StartTasks("timers")
 			enginetest.CreateTopic(t, e.Broker, "t", 2)
 			end := fault(e, "t", "0")
 			var ops []queentype.TimerOp
@@ -44,6 +45,7 @@ func TestLongOverdueTimersAllFire(t *testing.T) {
 	enginetest.Query[int](t, db, `INSERT INTO timers SELECT 'q' || n % 20, n, NULL, n::text::bytea, '1', n, n, now(), clock_timestamp() - interval '1 hour'
 		FROM generate_series(1, 300) n RETURNING 1`)
 	e := enginetest.OpenStoredLog(t, db)
+	e.StartTasks("timers")
 	poll.Until(t, "all timers have fired", func() bool { return e.Count("timers") == 0 })
 }
 
@@ -53,6 +55,7 @@ func TestLongOverdueTimersAllFire(t *testing.T) {
 func TestFailingPartitionDelaysNoTimerWithTheSameDueTime(t *testing.T) {
 	t.Parallel()
 	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+	e.StartTasks("timers")
 	enginetest.CreateTopic(t, e.Broker, "t", 2)
 	// Recording a failure moves the rows, and so would slowly let the others pass.
 	e.Exec(`CREATE FUNCTION skip_row() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
@@ -84,7 +87,8 @@ func TestBurstOfTimersDelaysNoOtherPartition(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			e := enginetest.OpenStoredLog(t, storetest.Isolated(t), enginetest.ManualMaintenance)
+			e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+			e.StartTasks("timers")
 			enginetest.CreateTopic(t, e.Broker, "t", 4)
 			e.Exec(`INSERT INTO timers (queue, timer_key, partition, record_key, txn, payload, id_hi, id_lo, deliver_at, due_at)
 				SELECT 't', n, partition, key, n::text::bytea, (1000000 + n)::text::bytea, n, n, now(), now() - interval '10 s' + n * interval '1 us'
@@ -114,7 +118,8 @@ func TestBurstOfTimersDelaysNoOtherPartition(t *testing.T) {
 func TestBurstOfTimersKeepsItsOrderWhilePartitionsAreAdded(t *testing.T) {
 	t.Parallel()
 	const burst = 2000
-	e := enginetest.OpenStoredLog(t, storetest.Isolated(t), enginetest.ManualMaintenance)
+	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+	e.StartTasks("timers")
 	enginetest.CreateTopic(t, e.Broker, "t", 4)
 	e.Exec(`INSERT INTO timers (queue, timer_key, record_key, txn, payload, id_hi, id_lo, deliver_at, due_at)
 		SELECT 't', n, 'a', n::text::bytea, '1', n, n, now(), now() - interval '10 s' FROM generate_series(1, $1) n`, burst)
@@ -136,7 +141,8 @@ func TestBurstOfTimersKeepsItsOrderWhilePartitionsAreAdded(t *testing.T) {
 //tier:gate
 func TestBurstOfTimersWithoutKeysKeepsItsOrder(t *testing.T) {
 	t.Parallel()
-	e := enginetest.OpenStoredLog(t, storetest.Isolated(t), enginetest.ManualMaintenance)
+	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+	e.StartTasks("timers")
 	enginetest.CreateTopic(t, e.Broker, "t", 2)
 	e.Exec(`SELECT schedule('t', n::text, to_jsonb(1000000 + n), now() - interval '10 s' + n * interval '1 us', headers => '{"h": "1"}') FROM generate_series(1, 3000) n`)
 	poll.Until(t, "all timers have fired", func() bool { return e.Count("timers, pg_sleep(0.1)") == 0 })

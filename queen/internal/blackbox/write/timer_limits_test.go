@@ -20,7 +20,7 @@ func TestStoredTimersThatAreNowRefusedStayAndStopNoOthers(t *testing.T) {
 	e.Exec(`SELECT timer_put('wide', n::text, NULL, 'id', '1', NULL, array_fill(''::bytea, '{680000}'), n, n, now()) FROM generate_series(1, 32) n;
 		SELECT timer_put('__consumer_offsets', 'k', NULL, 'id', '1', NULL, NULL, 99, 99, now());
 		SELECT schedule('wide', 'narrow', '1', now()), schedule('other', 'k', '1', now())`)
-	e.Broker = enginetest.Open(t, db)
+	e.Broker = enginetest.Open(t, db).StartTasks("timers")
 	enginetest.UntilStored(t, e.Broker, "other", queentype.DefaultPartition, 1)
 	poll.Until(t, "every timer was attempted", func() bool { return e.Count("timers WHERE attempts = 0") == 0 })
 	e.Want(e.Count("timer_info WHERE last_error LIKE '%more than 10000 headers%'"), 32)
@@ -45,7 +45,7 @@ func TestTimersWithOneDueTimeAreReadAFewTimesEach(t *testing.T) {
 	db := storetest.OpenConfig(t, storetest.NewServer(t, "autovacuum = off").Config(t, func(c *store.Config) { c.Application = "timers" }))
 	e := enginetest.StoredLog{T: t, Pool: storetest.Pool(t, db)}
 	e.Exec(`INSERT INTO timers SELECT 'q' || n * 2 / $1, n, NULL, n::text::bytea, '1', n, n, now(), now() FROM generate_series(0, $1 - 1) n`, timers)
-	e.Broker = enginetest.Open(t, db, enginetest.ManualMaintenance)
+	e.Broker = enginetest.Open(t, db).StartTasks("timers")
 	for fired := 0; fired < timers; { // the wait ends only if no timer fires for long
 		before := fired
 		poll.Until(t, "more timers fire", func() bool {

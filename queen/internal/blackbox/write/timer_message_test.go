@@ -22,6 +22,7 @@ func content(key, value []byte, headers []queentype.Header) string {
 func TestTimerStoresWhatAPushWould(t *testing.T) {
 	t.Parallel()
 	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+	e.StartTasks("timers", "outbox")
 	headers := []queentype.Header{{Key: "z", Value: []byte{0xff, 0}}, {Key: "\xfe"}, {Key: "z", Value: []byte{}}, {Value: []byte("v")}}
 	for i, m := range []queentype.Message{
 		{Key: []byte("order-1"), Value: []byte("1"), Headers: headers},
@@ -51,6 +52,7 @@ func TestTimerStoresWhatAPushWould(t *testing.T) {
 func TestKeyedTimerOnACompactedTopic(t *testing.T) {
 	t.Parallel()
 	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+	e.StartTasks("timers")
 	enginetest.CompactedTopic(t, e.Broker, "t")
 	op := queentype.TimerOp{Queue: "t", Key: "expire", RecordKey: []byte("k"), Delay: time.Hour}
 	enginetest.Schedule(t, e.Broker, op)
@@ -63,6 +65,7 @@ func TestKeyedTimerOnACompactedTopic(t *testing.T) {
 func TestTimerTakesItsIDFromTheDedupSource(t *testing.T) {
 	t.Parallel()
 	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+	e.StartTasks("timers")
 	e.Must(enginetest.ErrorOf(e.Configure(t.Context(), "q", queentype.OptionsPatch{DedupSource: new("key")})))
 	schedule := func(key string, headers ...queentype.Header) queentype.TimerResult {
 		defer enginetest.UntilFired(t, e.Broker, "q")
@@ -82,6 +85,7 @@ func TestTimerTakesItsIDFromTheDedupSource(t *testing.T) {
 func TestTimerLimits(t *testing.T) {
 	t.Parallel()
 	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+	e.StartTasks("timers")
 	at, one := time.Now().AddDate(30, 0, 0).Truncate(time.Second), []byte("1")
 	got := enginetest.Schedule(t, e.Broker, queentype.TimerOp{Queue: "q", Key: "at", Payload: one, DeliverAt: at.Add(1)},
 		queentype.TimerOp{Queue: "q", Key: "in", Payload: one, Delay: queentype.TimerHorizon})

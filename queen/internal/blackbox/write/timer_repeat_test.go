@@ -23,6 +23,7 @@ type repeater struct{ enginetest.StoredLog }
 func openRepeater(t *testing.T, db *store.DB, options queentype.OptionsPatch) repeater {
 	t.Helper()
 	r := repeater{enginetest.OpenStoredLog(t, db)}
+	r.StartTasks("timers")
 	r.Must(enginetest.ErrorOf(r.Configure(t.Context(), "q", options)))
 	return r
 }
@@ -102,6 +103,9 @@ func TestEachOccurrenceIsStoredOnceOnManyBrokers(t *testing.T) {
 	t.Parallel()
 	r := openRepeater(t, storetest.Isolated(t), noDedup)
 	brokers := []*enginetest.Broker{r.Broker, enginetest.Open(t, storetest.Open(t, r.DB)), enginetest.Open(t, storetest.Open(t, r.DB))}
+	for _, b := range brokers {
+		b.StartTasks("timers")
+	}
 	const timers = 80 // more than two batches, so the queue is isolated
 	ops := make([]queentype.TimerOp, timers)
 	for i := range ops {
@@ -274,7 +278,7 @@ func TestOccurrencesHaveTheirOwnIDsDespiteADedupSource(t *testing.T) {
 
 func TestRepeatingTimerWhoseIDWouldDropOccurrencesIsRefused(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.Isolated(t))
+	e := enginetest.Open(t, storetest.Isolated(t)).StartTasks("timers")
 	for _, o := range []queentype.TimerOp{repeatEvery(time.Second, "1"), repeatEvery(time.Hour, "1"), repeatAt("0 1,3,5,7,9,11,13,14 * * *")} {
 		o.ID = []byte("fixed")
 		_, err := e.Timers(t.Context(), []queentype.TimerOp{o})

@@ -31,6 +31,7 @@ func begin(t *testing.T, e enginetest.StoredLog, sql string) pgx.Tx {
 func TestTimerFromSQLFiresOnlyAfterACommit(t *testing.T) {
 	t.Parallel()
 	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+	e.StartTasks("timers")
 	e.Must(begin(t, e, `SELECT schedule('q', 'undone', '0', now())`).Rollback(t.Context()))
 	e.Exec(`SELECT schedule('q', 1, '"replaced"', now() + interval '10 years', key => 'old'), schedule('q', 1, '{"n": 1}', '-infinity'),
 		schedule('q', 2, '[2]'::jsonb, now(), 77, key => 'k', headers => '{"b": null, "aa": 1}'), schedule_bytes('q', 3, NULL, now(), key => '\xff')`)
@@ -45,6 +46,7 @@ func TestTimerFromSQLFiresOnlyAfterACommit(t *testing.T) {
 func TestDelayedJobKeepsItsFirstPayloadAndTime(t *testing.T) {
 	t.Parallel()
 	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+	e.StartTasks("timers")
 	schedule := func(key, id, payload string, delay time.Duration) queentype.TimerResult {
 		got, err := e.Timers(t.Context(), []queentype.TimerOp{{Queue: "q", Key: key, ID: []byte(id), Payload: []byte(payload), Delay: delay}})
 		e.Must(err)
@@ -76,6 +78,7 @@ func TestDelayedJobKeepsItsFirstPayloadAndTime(t *testing.T) {
 func TestMissingJobNamesTheTimerOfItsPartition(t *testing.T) {
 	t.Parallel()
 	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+	e.StartTasks("timers")
 	enginetest.PushOne(t, e.Broker, "q", "other")
 	e.Exec(`SELECT schedule('q', 'in-' || p, '1', now() + interval '1 day', '7', p) FROM unnest('{a,b}'::text[]) p`)
 	for partition, want := range map[string]string{"a": "timer cancel q in-a", "b": "timer cancel q in-b", "": "timer list q", "c": ""} {
@@ -90,6 +93,7 @@ func TestMissingJobNamesTheTimerOfItsPartition(t *testing.T) {
 func TestRefusedTimerFromSQLStaysWithItsReason(t *testing.T) {
 	t.Parallel()
 	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+	e.StartTasks("timers")
 	enginetest.CreateTopic(t, e.Broker, "t", 1)
 	e.Exec(`SELECT schedule('t', 'plain', '1', now(), partition_name => '0'), schedule('t', 'keyed', '2', now(), partition_name => '0', key => 'k');
 		UPDATE timers SET partition = '1' -- as if the topic had been created after them`)
@@ -115,7 +119,7 @@ func TestTimersHeldByAnOpenTransactionDelayNoOthers(t *testing.T) {
 			tx := begin(t, e, `SELECT `+call+` FROM generate_series(1, 100) n`)
 			e.Exec(`SELECT schedule('q', 'free', '3', now(), partition_name => 'free')`)
 
-			e.Broker = enginetest.Open(t, db)
+			e.Broker = enginetest.Open(t, db).StartTasks("timers")
 			enginetest.UntilStored(t, e.Broker, "q", "free", 1)
 			e.Want(e.Count("timers"), 100)
 			e.Must(tx.Rollback(t.Context()))
@@ -156,6 +160,7 @@ func TestCancelFromSQLReportsWhetherItWon(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
 	e, other := enginetest.OpenStoredLog(t, db), enginetest.Open(t, storetest.Open(t, db))
+	e.StartTasks("timers")
 	enginetest.PushOne(t, other, "q", "first")
 	won := map[string]bool{"first": false}
 	for round := range 10 {

@@ -33,6 +33,9 @@ func TestTimersFireOnceOnManyBrokers(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
 	brokers := []*enginetest.Broker{enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db)), enginetest.Open(t, storetest.Open(t, db))}
+	for _, b := range brokers {
+		b.StartTasks("timers")
+	}
 	zero := 0
 	if _, err := brokers[0].Configure(t.Context(), "off", queentype.OptionsPatch{DedupWindowSeconds: &zero}); err != nil {
 		t.Fatal(err)
@@ -84,7 +87,7 @@ func TestTimerDoesNotOvertakeOneThatAnotherBrokerHasClaimed(t *testing.T) {
 	e.Exec(`UPDATE timers SET due_at = now() - timer_key::integer * interval '1 second'`)
 	claim := begin(t, e, `SELECT FROM timers WHERE payload = '2' FOR NO KEY UPDATE`)
 
-	e.Broker = enginetest.Open(t, db)
+	e.Broker = enginetest.Open(t, db).StartTasks("timers")
 	enginetest.UntilStored(t, e.Broker, "q", "b", 1)
 	e.Want(valuesOf(enginetest.UntilStored(t, e.Broker, "q", "a", 1)), "[1]")
 	e.Must(claim.Rollback(t.Context()))
@@ -95,8 +98,9 @@ func TestTimerDoesNotOvertakeOneThatAnotherBrokerHasClaimed(t *testing.T) {
 func TestTimersKeepTheirOrderOnManyBrokers(t *testing.T) {
 	t.Parallel()
 	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+	e.StartTasks("timers")
 	for range 2 {
-		enginetest.Open(t, storetest.Open(t, e.DB))
+		enginetest.Open(t, storetest.Open(t, e.DB)).StartTasks("timers")
 	}
 	// All brokers wake for each burst of 20.
 	e.Exec(`SELECT schedule('q', 9999 - n, n::text, now() + interval '1 hour', partition_name => (n % 2)::text) FROM generate_series(1000, 1999) n`)
@@ -110,7 +114,7 @@ func TestTimersKeepTheirOrderOnManyBrokers(t *testing.T) {
 
 func TestTimersAreReplacedCancelledAndListed(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.Isolated(t))
+	e := enginetest.Open(t, storetest.Isolated(t)).StartTasks("timers")
 	later := func(key, id string) queentype.TimerOp {
 		return queentype.TimerOp{Queue: "q", Key: key, ID: []byte(id), Payload: []byte(id), Delay: time.Hour}
 	}
@@ -152,7 +156,7 @@ func TestTimersAreReplacedCancelledAndListed(t *testing.T) {
 // The queue's dedup window applies to timers.
 func TestTimerWithADuplicateIDStoresNothing(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.Isolated(t))
+	e := enginetest.Open(t, storetest.Isolated(t)).StartTasks("timers")
 	enginetest.PushOne(t, e, "q", "a")
 	enginetest.Schedule(t, e, queentype.TimerOp{Queue: "q", Key: "1", ID: []byte("a"), Payload: []byte("2")}, queentype.TimerOp{Queue: "q", Key: "2", ID: []byte("b"), Payload: []byte("3")},
 		queentype.TimerOp{Queue: "q", Key: "3", ID: []byte("b"), Payload: []byte("4")})
@@ -182,7 +186,7 @@ func TestPendingTimerSaysWhetherItWillBeADuplicate(t *testing.T) {
 //tier:gate
 func TestRejectedTimerIsPostponedWithAReason(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.Isolated(t))
+	e := enginetest.Open(t, storetest.Isolated(t)).StartTasks("timers")
 	limit := func(n int) {
 		t.Helper()
 		if _, err := e.Configure(t.Context(), "q", queentype.OptionsPatch{MaxMessageBytes: &n}); err != nil {
@@ -216,7 +220,7 @@ func TestRejectedTimerIsPostponedWithAReason(t *testing.T) {
 // The loop sleeps until the next timer is due, but at most for the poll interval.
 func TestTimerPollsWhenTheNextIsDue(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.Isolated(t))
+	e := enginetest.Open(t, storetest.Isolated(t)).StartTasks("timers")
 	if wait, err := timer.FireDue(t.Context(), e.Scheduler); err != nil || wait != timer.PollInterval {
 		t.Errorf("nothing there: %v, %v; want %v", wait, err, timer.PollInterval)
 	}
@@ -237,7 +241,7 @@ func TestTimerPollsWhenTheNextIsDue(t *testing.T) {
 func TestTimerFiresOnceWhenTheResponseIsLost(t *testing.T) {
 	t.Parallel()
 	l, db := enginetest.OpenThroughProxy(t)
-	e := enginetest.Open(t, db)
+	e := enginetest.Open(t, db).StartTasks("timers")
 	zero := 0
 	if _, err := e.Configure(t.Context(), "q", queentype.OptionsPatch{DedupWindowSeconds: &zero}); err != nil {
 		t.Fatal(err)
@@ -260,7 +264,7 @@ func TestTimerFiresOnceWhenTheResponseIsLost(t *testing.T) {
 // A timer refers to its queue by name and recreates it.
 func TestTimerOutlivesItsQueue(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.Isolated(t))
+	e := enginetest.Open(t, storetest.Isolated(t)).StartTasks("timers")
 	enginetest.PushOne(t, e, "q", "a")
 	enginetest.Schedule(t, e, queentype.TimerOp{Queue: "q", Key: "k", Payload: []byte("later"), Delay: time.Hour})
 	if _, err := e.DeleteQueue(t.Context(), queentype.QueueRef{Name: "q"}); err != nil {

@@ -52,7 +52,7 @@ func logged(t interface {
 func TestCompressedMessagesAreReadEverywhere(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
-	e := enginetest.Open(t, db)
+	e := enginetest.Open(t, db).StartTasks("outbox", "timers")
 	r := rand.New(rand.NewPCG(5, 6))
 	var msgs []queentype.Message
 	for i := range 20 {
@@ -207,7 +207,7 @@ func TestCompressedSegmentIsRetriedUnchanged(t *testing.T) {
 func TestCompressedSegmentsAreCompacted(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
-	e := enginetest.Open(t, db, enginetest.ManualMaintenance)
+	e := enginetest.Open(t, db)
 	enginetest.CompactedTopic(t, e, "t")
 	r := rand.New(rand.NewPCG(9, 10))
 	latest := map[string]int{}

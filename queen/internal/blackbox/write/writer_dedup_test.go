@@ -358,7 +358,7 @@ var edges = map[string]func(*fixture){
 		r.want(again.Pushed[0], queentype.Duplicate, got.Pushed[0])
 	},
 	"a window that another broker changed": func(r *fixture) {
-		other := enginetest.Open(r.t, storetest.Open(r.t, r.db), func(c *queen.Config) { r.mode(c); c.CatalogEvery = time.Hour })
+		other := enginetest.Open(r.t, storetest.Open(r.t, r.db), r.mode)
 		first := r.push("q", "a")
 		enginetest.Transact(r.t, other, queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(enginetest.Msg("q", "", "b", "1"))}}) // it knows the queue now
 		r.window("q", 0)
@@ -373,7 +373,7 @@ var edges = map[string]func(*fixture){
 		r.want(got.Pushed[0], queentype.Duplicate, first)
 	},
 	"a queue that another broker deleted": func(r *fixture) {
-		other := enginetest.Open(r.t, storetest.Open(r.t, r.db), func(c *queen.Config) { r.mode(c); c.CatalogEvery = time.Hour })
+		other := enginetest.Open(r.t, storetest.Open(r.t, r.db), r.mode)
 		r.push("q", "a")
 		enginetest.Transact(r.t, other, queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(enginetest.Msg("q", "", "b", "1"))}})
 		if _, err := r.DeleteQueue(r.t.Context(), queentype.QueueRef{Name: "q"}); err != nil {
@@ -411,10 +411,10 @@ var edges = map[string]func(*fixture){
 	"the database's clock jumps forward": func(r *fixture) {
 		clock := storetest.NewClock(r.t, r.db)
 		first := r.push("q", "a")
-		clock.Put(50 * time.Minute)
+		clock.Advance(50 * time.Minute)
 		second := r.push("q", "b")
 		r.want(r.push("q", "a"), queentype.Duplicate, first)
-		clock.Put(100 * time.Minute)
+		clock.Advance(50 * time.Minute)
 		again := r.push("q", "a")
 		r.want(again, queentype.Queued, queentype.Pushed{})
 		r.want(r.push("q", "a"), queentype.Duplicate, again)
@@ -423,9 +423,9 @@ var edges = map[string]func(*fixture){
 	"the database's clock jumps back": func(r *fixture) { // expired ids are inside the window again
 		clock := storetest.NewClock(r.t, r.db)
 		first := r.push("q", "a")
-		clock.Put(2 * time.Hour)
+		clock.Advance(2 * time.Hour)
 		second := r.push("q", "b") // and now the broker has seen that time
-		clock.Put(0)
+		clock.Advance(-2 * time.Hour)
 		r.want(r.push("q", "a"), queentype.Duplicate, first)
 		tx := enginetest.Transact(r.t, r.Broker, queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(enginetest.Msg("q", "", "a", "1"))}})
 		if tx.Reason != queentype.RollbackDuplicate {
@@ -439,7 +439,7 @@ var edges = map[string]func(*fixture){
 		}
 		r.want(r.push("q", "b"), queentype.Duplicate, second)
 		r.want(r.push("q", "c"), queentype.Queued, queentype.Pushed{})
-		clock.Put(-time.Hour)
+		clock.Advance(-time.Hour)
 		r.want(r.push("q", "a"), queentype.Duplicate, first)
 		r.want(r.push("q", "d"), queentype.Queued, queentype.Pushed{})
 		r.want(r.push("q", "b"), queentype.Duplicate, second)
@@ -475,7 +475,7 @@ func TestAPartitionWithoutAWindowTakesNoMemory(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
 	r := &fixture{Broker: enginetest.Open(t, db), t: t, db: db, pool: storetest.Pool(t, db)}
-	other := enginetest.Open(t, storetest.Open(t, db), func(c *queen.Config) { c.CatalogEvery = time.Hour })
+	other := enginetest.Open(t, storetest.Open(t, db))
 	entries := func(e *enginetest.Broker, want int64) {
 		t.Helper()
 		if n := e.DedupCache.Stats().Entries; n != want {

@@ -4,9 +4,7 @@ import (
 	"errors"
 	"runtime"
 	"testing"
-	"time"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/logtest"
 	"queenmq/queen/internal/writer"
@@ -73,7 +71,7 @@ func TestRequestsOfOneFlushAreAllStoredWithoutAWindow(t *testing.T) {
 	for name, stale := range map[string]bool{"known": false, "not known yet": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			e := enginetest.Open(t, enginetest.OpenNamed(t), func(c *queen.Config) { c.CatalogEvery = time.Hour })
+			e := enginetest.Open(t, enginetest.OpenNamed(t))
 			enginetest.PushOne(t, e, "q", "before")
 			zero := 0
 			by := e
@@ -153,7 +151,7 @@ func TestIDsOfAResentBatchAreNotCached(t *testing.T) {
 //tier:gate
 func TestFoldedMessagesAreStoredWhenTheWindowIsRemoved(t *testing.T) {
 	t.Parallel()
-	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.CatalogEvery = time.Hour })
+	e := enginetest.Open(t, storetest.Isolated(t))
 	enginetest.PushOne(t, e, "q", "before")
 	p, err := e.Catalog.EnsurePartition(t.Context(), "q", queentype.DefaultPartition)
 	if err != nil {

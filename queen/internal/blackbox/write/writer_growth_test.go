@@ -5,10 +5,8 @@ import (
 	"strconv"
 	"sync"
 	"testing"
-	"time"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/writer"
 	"queenmq/queen/queentype"
@@ -22,8 +20,10 @@ type unpolled struct{ enginetest.StoredLog }
 func openUnpolled(t *testing.T) (a, b unpolled) {
 	t.Helper()
 	db := storetest.Isolated(t)
-	never := func(c *queen.Config) { c.CatalogEvery, c.Broker.ID = time.Hour, -1 }
-	return unpolled{enginetest.OpenStoredLog(t, db, never)}, unpolled{enginetest.OpenStoredLog(t, storetest.OpenConfig(t, db.Config()), never)}
+	a, b = unpolled{enginetest.OpenStoredLog(t, db)}, unpolled{enginetest.OpenStoredLog(t, storetest.Open(t, db))}
+	a.StartTasks("outbox", "timers")
+	b.StartTasks("outbox", "timers")
+	return a, b
 }
 
 // topic creates a topic with two partitions and a dedup window.

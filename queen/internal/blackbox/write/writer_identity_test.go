@@ -46,7 +46,7 @@ func TestAppendIsRefusedIfItsPartitionIDHasPassedToAnother(t *testing.T) {
 		for name, write := range writes {
 			t.Run(fmt.Sprint(name, " to another ", other), func(t *testing.T) {
 				t.Parallel()
-				e := enginetest.Open(t, storetest.Isolated(t))
+				e := enginetest.Open(t, storetest.Isolated(t)).StartTasks("timers", "outbox")
 				push(t, e)
 				enginetest.Query[int](t, e.DB, reissue)
 				enginetest.Query[int](t, e.DB, `WITH q AS (INSERT INTO queues (name, fixed, partitions) VALUES ('q', false, 1)

@@ -16,6 +16,7 @@ import (
 func TestAnUpgradeEnforcesNoHashOnExistingTopics(t *testing.T) {
 	t.Parallel()
 	l := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+	l.StartTasks("outbox")
 	for name, byKey := range map[string]bool{"keyed": true, "plain": false} {
 		enginetest.CreateTopic(t, l.Broker, name, 2)
 		l.Must(enginetest.ErrorOf(l.Configure(t.Context(), name, queentype.OptionsPatch{Merge: true, Order: new(queentype.OrderOf(false, byKey))})))

@@ -68,6 +68,7 @@ func TestEveryPathAppliesTheQueuesRules(t *testing.T) {
 	t.Parallel()
 	registry := prometheus.NewRegistry()
 	e := enginetest.OpenStoredLog(t, storetest.Isolated(t), func(c *queen.Config) { c.Registry = registry })
+	e.StartTasks("outbox", "timers")
 	enginetest.CompactedTopic(t, e.Broker, "compacted")
 	enginetest.CompactedTopic(t, e.Broker, "small", func(o *queentype.QueueOptions) {
 		o.CleanupDelete, o.CleanupCompact, o.MaxMessageBytes = true, false, 1024
@@ -105,6 +106,7 @@ func TestEveryPathAppliesTheQueuesRules(t *testing.T) {
 func TestEveryPathLimitsHeaders(t *testing.T) {
 	t.Parallel()
 	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+	e.StartTasks("outbox", "timers")
 	enginetest.CreateTopic(t, e.Broker, "q", 1)
 	paths := allPaths(e)
 	_, want, _ := strings.Cut(queentype.ErrTooManyHeaders.Error(), ": ")

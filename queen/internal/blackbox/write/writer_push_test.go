@@ -5,11 +5,9 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/google/uuid"
 
-	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
@@ -189,7 +187,7 @@ func TestWindowRaisedIsHonouredAtOnce(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
 	// A broker that learns of changes only by its own calls.
-	e := enginetest.Open(t, db, func(c *queen.Config) { c.CatalogEvery = time.Hour })
+	e := enginetest.Open(t, db)
 	pool := storetest.Pool(t, db)
 	window := func(s int) {
 		t.Helper()

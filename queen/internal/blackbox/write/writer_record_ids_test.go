@@ -404,7 +404,7 @@ func TestTwoBrokersStoreOneKeyOnce(t *testing.T) {
 func TestSourceSetOnAnotherBrokerHoldsAtOnce(t *testing.T) {
 	t.Parallel()
 	inEachMode(t, func(t *testing.T, r *fixture) {
-		stale := enginetest.Open(t, storetest.Open(t, r.db), r.mode, func(c *queen.Config) { c.CatalogEvery = 1 << 50 })
+		stale := enginetest.Open(t, storetest.Open(t, r.db), r.mode)
 		enginetest.CreateTopic(t, r.Broker, "t", 1)
 		wantBase(t, stale, "t", keyed(t, logtest.CodecNone, "a"), 0)
 		configure := func(p queentype.OptionsPatch) {

@@ -20,7 +20,7 @@ func TestSmallBundlesDoNotWaitForStuckOnes(t *testing.T) {
 	cfg := storetest.IsolatedConfig(t)
 	cfg.LockTimeout, cfg.StatementTimeout = time.Minute, 2*time.Minute
 	db := storetest.OpenConfig(t, cfg)
-	e := enginetest.Open(t, db, enginetest.ManualMaintenance, func(c *queen.Config) { c.CallTimeout = 3 * time.Minute })
+	e := enginetest.Open(t, db, func(c *queen.Config) { c.CallTimeout = 3 * time.Minute })
 	enginetest.CreateTopic(t, e, "t", writer.LingerInFlight+1)
 	for p := range int32(writer.LingerInFlight + 1) {
 		enginetest.AppendBatch(t, e, enginetest.At("t", p), enginetest.KafkaBatch(t, 1)) // warms the caches

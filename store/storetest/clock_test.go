@@ -1,0 +1,58 @@
+package storetest
+
+import (
+	"testing"
+	"time"
+)
+
+// The clock relies on the planner, so this test reads it wherever Queen's SQL can. All forms are prepared before it exists.
+func TestTheClockReachesAllSQLOfOneDatabase(t *testing.T) {
+	t.Parallel()
+	db := Isolated(t)
+	conn, err := Pool(t, db).Acquire(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Release()
+	_, err = conn.Exec(t.Context(), `
+		CREATE TABLE defaults (at timestamptz DEFAULT clock_timestamp());
+		CREATE VIEW times AS SELECT now() AS at;
+		CREATE FUNCTION in_plpgsql() RETURNS timestamptz LANGUAGE plpgsql SET search_path = pg_catalog
+		    AS 'DECLARE v CONSTANT timestamptz := clock_timestamp(); BEGIN RETURN v; END';
+		CREATE FUNCTION in_sql() RETURNS timestamptz LANGUAGE sql STABLE AS 'SELECT statement_timestamp()'`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := func(from, to time.Time) {
+		t.Helper()
+		for _, sql := range []string{
+			`SELECT now()`, `SELECT statement_timestamp()`, `SELECT clock_timestamp()`, `SELECT at FROM times`, `SELECT in_plpgsql()`, `SELECT in_sql()`,
+			`INSERT INTO defaults DEFAULT VALUES RETURNING at`, `SELECT xact_start FROM pg_stat_activity WHERE pid = pg_backend_pid()`,
+		} {
+			var got time.Time
+			if err := conn.QueryRow(t.Context(), sql).Scan(&got); err != nil || got.Before(from) || got.After(to) {
+				t.Errorf("%s: %v, %v; want %v to %v", sql, got, err, from, to)
+			}
+		}
+	}
+	const day = 24 * time.Hour
+	began := time.Now().Add(-time.Second)
+	want(began, began.Add(time.Hour))
+
+	NewClock(t, db).Advance(day)
+	clock := NewClock(t, db)
+	clock.Advance(day)
+	want(began.Add(2*day), began.Add(2*day+time.Hour))
+
+	var elsewhere time.Time
+	err = Pool(t, Isolated(t)).QueryRow(t.Context(), `SELECT now()`).Scan(&elsewhere)
+	if err != nil || elsewhere.After(began.Add(time.Hour)) {
+		t.Errorf("the time in another database is %v, %v", elsewhere, err)
+	}
+
+	at := time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
+	clock.Stop(at)
+	want(at, at)
+	clock.Advance(-time.Minute)
+	want(at.Add(-time.Minute), at.Add(-time.Minute))
+}
