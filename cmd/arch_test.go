@@ -46,10 +46,13 @@ var imports = map[string][]string{
 	"store/localpg":          {"store", "store/datadir", "store/fileowner", "store/internal/eventtrigger"},
 	"store/storetest":        {"store", "store/internal/sqlfunc", "store/localpg", "compat/testkit/proxy"},
 	"dedup":                  {},
-	"compat":                 {"compat/*", "queen/api", "queen/client"}, // it reaches the broker only over the network
+	"compat":                 {"compat/*", "cmd/queen/login", "queen/api", "queen/client"}, // it reaches the broker only over the network
 
 	// Identifies the client of an HTTP request, for the API and the console.
 	"queen/internal/httpauth": {"queen/access"},
+
+	// A row of its own, so that compat links no broker code through it.
+	"cmd/queen/login": {},
 
 	// Only cmd imports it, so that the engine does not link the S3 client.
 	"store/objects/s3": {"store/objects"},
@@ -80,7 +83,7 @@ var imports = map[string][]string{
 	"compat/clientfaults": {"compat/*"},
 
 	// Its test of Debezium starts a PostgreSQL server with logical decoding.
-	"compat/clients": {"compat/*", "queen/api", "queen/client"},
+	"compat/clients": {"compat/*", "cmd/queen/login", "queen/api", "queen/client"},
 
 	// Test support.
 	"compat/testkit":                      {"compat/testkit/logs"},
@@ -175,7 +178,7 @@ var libraries = map[string][]string{
 	"github.com/jackc/pgx/":             {"queen/internal/enginetest", "store", "store/localpg", "store/storetest", "store/storetest/internal/withserver", "compat", "compat/internal/harness", "cmd"},
 	"github.com/jackc/tern/":            {"store"},
 	"github.com/twmb/franz-go/pkg/kmsg": {"queen/internal/logtest", "kafkawire", "compat", "cmd"},
-	"github.com/twmb/franz-go/pkg/kgo":  {"compat", "compat/clients", "compat/internal/harness", "cmd"},
+	"github.com/twmb/franz-go/pkg/kgo":  {"compat", "compat/clients", "compat/internal/harness", "cmd", "cmd/queen/login"},
 	"github.com/twmb/franz-go/pkg/kadm": {"compat", "compat/clients", "cmd"},
 	"github.com/minio/":                 {"store/objects/s3"},
 	"github.com/alecthomas/kong":        {"cmd"},
@@ -215,6 +218,30 @@ func TestImportsFollowTheLayers(t *testing.T) {
 				t.Errorf("tests of %s import %s", name, imported)
 			}
 		}
+	}
+}
+
+// Of package compat and all below it, users get only the suite, for queen compat.
+func TestOnlyQueenCompatImportsCompat(t *testing.T) {
+	t.Parallel()
+	byName := map[string]goPackage{}
+	for _, p := range packages(t) {
+		byName[strings.TrimPrefix(p.ImportPath, module)] = p
+	}
+	permitted := map[string]string{"cmd/queen/internal/cli": "compat", "compat": "compat/internal/suite"}
+	product := []string{"cmd/queen", "queen/broker", "queen/client", "queen/queentest"} // and all that they import
+	for i := 0; i < len(product); i++ {
+		for _, imported := range byName[product[i]].Imports {
+			name, ours := strings.CutPrefix(imported, module)
+			if ours && covers("compat", name) && permitted[product[i]] != name {
+				t.Errorf("%s imports %s", product[i], name)
+			} else if ours && !slices.Contains(product, name) {
+				product = append(product, name)
+			}
+		}
+	}
+	if !slices.Contains(product, "compat/internal/suite") {
+		t.Errorf("the imports of the product do not reach the suite: %v", product)
 	}
 }
 

@@ -11,7 +11,6 @@
 //	case.go           Case, T
 //	suite.go          Options, Run, Report
 //	internal/suite/   the cases
-//	login/            TLS settings and credentials of clients
 //
 // The other directories test the queen binary from outside:
 //

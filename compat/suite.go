@@ -11,8 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"queenmq/cmd/queen/login"
 	"queenmq/compat/internal/suite"
-	"queenmq/compat/login"
 )
 
 // Outcome says whether a case passed, failed or was skipped.

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"sync/atomic"
 
-	"queenmq/compat/login"
+	"queenmq/cmd/queen/login"
 )
 
 // revocation disables one user after another. Every acknowledged change must be stored, and every

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"queenmq/compat/login"
+	"queenmq/cmd/queen/login"
 )
 
 // transport is how the clients of a run connect and log in. The zero value uses neither TLS nor login.

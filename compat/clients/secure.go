@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"queenmq/cmd/queen/login"
 	"queenmq/compat/broker"
-	"queenmq/compat/login"
 	"queenmq/compat/testkit/certs"
 )
 

@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"queenmq/cmd/queen/login"
 	"queenmq/compat"
 	"queenmq/compat/broker"
 	"queenmq/compat/kafkanode"
-	"queenmq/compat/login"
 )
 
 // The suite describes Apache Kafka's behaviour, so Apache Kafka must pass every case.

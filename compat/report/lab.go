@@ -13,9 +13,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"queenmq/cmd/queen/bench"
+	"queenmq/cmd/queen/login"
 	"queenmq/compat/broker"
 	"queenmq/compat/kafkanode"
-	"queenmq/compat/login"
 	"queenmq/compat/testkit/proxy"
 	"queenmq/store/localpg"
 )

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"queenmq/compat/login"
+	"queenmq/cmd/queen/login"
 	"queenmq/compat/testkit/certs"
 	"queenmq/queen/api"
 	"queenmq/queen/client"

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"queenmq/compat/login"
+	"queenmq/cmd/queen/login"
 )
 
 const (

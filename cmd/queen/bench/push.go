@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"queenmq/compat/login"
+	"queenmq/cmd/queen/login"
 	"queenmq/queen/api"
 	"queenmq/queen/client"
 )

@@ -16,7 +16,7 @@ import (
 	"strings"
 	"sync"
 
-	"queenmq/compat/login"
+	"queenmq/cmd/queen/login"
 	"queenmq/compat/testkit/certs"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"queenmq/compat/login"
+	"queenmq/cmd/queen/login"
 )
 
 // The ACL cases expect Kafka's standard authorizer without allow.everyone.if.no.acl.found.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"queenmq/compat/login"
+	"queenmq/cmd/queen/login"
 )
 
 // Case checks one behaviour of Apache Kafka against a running broker.

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl"
 
-	"queenmq/compat/login"
+	"queenmq/cmd/queen/login"
 )
 
 var saslCases = []Case{

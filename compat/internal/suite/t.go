@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"queenmq/compat/login"
+	"queenmq/cmd/queen/login"
 )
 
 // cleanupMax limits the time that a case may spend on cleanup.

@@ -6,7 +6,7 @@ import (
 
 	"queenmq/cmd/queen/bench"
 	"queenmq/cmd/queen/internal/loginflags"
-	"queenmq/compat/login"
+	"queenmq/cmd/queen/login"
 )
 
 // httpFlags holds the flags shared by the HTTP benchmarks.

@@ -8,7 +8,7 @@ import (
 	"queenmq/cmd/queen/bench"
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/cmd/queen/internal/loginflags"
-	"queenmq/compat/login"
+	"queenmq/cmd/queen/login"
 )
 
 // kafkaFlags holds the flags shared by the Kafka benchmarks.

@@ -10,7 +10,7 @@ import (
 	"queenmq/cmd/queen/bench"
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/cmd/queen/internal/loginflags"
-	"queenmq/compat/login"
+	"queenmq/cmd/queen/login"
 )
 
 // shareCommand measures consumers that compete for the records of a partition.

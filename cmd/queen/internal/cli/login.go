@@ -8,7 +8,7 @@ import (
 	"net/http"
 
 	"queenmq/cmd/queen/internal/command"
-	"queenmq/compat/login"
+	"queenmq/cmd/queen/login"
 	"queenmq/queen/client"
 )
 

@@ -14,7 +14,7 @@ import (
 	"queenmq/cmd/queen/internal/command"
 	"queenmq/cmd/queen/internal/kafkaread"
 	"queenmq/cmd/queen/internal/mirror"
-	"queenmq/compat/login"
+	"queenmq/cmd/queen/login"
 	"queenmq/queen/client"
 )
 

@@ -11,7 +11,7 @@ import (
 	"regexp"
 	"strings"
 
-	"queenmq/compat/login"
+	"queenmq/cmd/queen/login"
 	"queenmq/queen/parse"
 	"queenmq/queen/parse/tlsfile"
 	"queenmq/queen/schemaregistry"

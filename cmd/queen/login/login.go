@@ -1,4 +1,4 @@
-// Package login holds the TLS settings and credentials of a test or benchmark client.
+// Package login holds the TLS settings and credentials of a client: a command, a benchmark or a test.
 //
 //	l := &login.Config{TLS: tlsConfig, Mechanism: login.ScramSHA256, User: "u", Password: "p"}
 //	client, err := kgo.NewClient(l.KafkaOptions(kgo.SeedBrokers(addr))...)
