@@ -18,7 +18,7 @@ KUBERNETES ?= 1.30.3 1.34.3
 
 PKG      ?= ./...
 TAGS     ?=
-NAME      = produce
+NAME      = list
 # Tests often wait for PostgreSQL or a timer, so more of them run at once than there are CPUs. Many more
 # would only add the polling of idle brokers. make lint runs vet.
 CPUS     := $(shell getconf _NPROCESSORS_ONLN)
@@ -160,8 +160,8 @@ manual-test: ## Run the examples of each page of the manual on a broker of its o
 	$(TEST_BINARY) $(GO) test -count=1 $(TESTFLAGS) -tags long -run '^TestManualExamplesPrintWhatTheyShow$$/^$(PAGE)$(if $(filter production%,$(PAGE)),|^TestManualProduction)' ./compat/manual
 
 .PHONY: bench
-bench: build ## Run a measurement (NAME=list shows them; NAME=river AGAINST=main ARGS='-rows workers')
-	@GO='$(GO)' compat/perf/bench.sh $(NAME) $(ARGS)
+bench: build ## Run a measurement, or show how (NAME=report ARGS='-tables small' AGAINST=main; NAME=go PKG=./dedup)
+	@GO='$(GO)' compat/report/bench.sh $(NAME) $(ARGS)
 
 .PHONY: release-check
 release-check: ## Check a release's commit beyond the gate, in under 90 minutes (RELEASE_STEPS='clients helm')

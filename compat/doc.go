@@ -16,7 +16,6 @@
 //
 //	e2e/              Queen's guarantees beyond Kafka's
 //	rules/            the same administrative requests through every entry point
-//	perf/             cost and scale
 //	manual/           the examples, tables and links of the README and docs
 //	diff/             responses compared with Apache Kafka's
 //	migrate/          moving from Apache Kafka with queen mirror

@@ -46,7 +46,7 @@ func TestBenchBaselineEndToEnd(t *testing.T) {
 	}
 }
 
-// This is a short make bench. Both targets are verified and no temporary files remain.
+// Both targets are verified and no temporary files remain.
 func TestBenchServesItsOwnBroker(t *testing.T) {
 	t.Setenv(mainVar, "1") // the broker is this test binary
 	temp := openTempDir(t)

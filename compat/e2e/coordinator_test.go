@@ -95,7 +95,7 @@ func pausedNow(t *suite.T, p *broker.Process) {
 }
 
 // Of three brokers, one is paused, resumed and then killed. A second one stops while members join
-// and leave. `make bench NAME=churn` runs only that last part, for longer.
+// and leave. With CHURN_TIME=3m, that last part is larger and kills the broker.
 func TestCoordinatorsAreReplaced(t *testing.T) {
 	t.Parallel()
 	dir := broker.TempDataDir(t)

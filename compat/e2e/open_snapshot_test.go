@@ -13,7 +13,7 @@ import (
 	"queenmq/compat/internal/harness"
 )
 
-// Push, pop and ack must not wait for an unrelated transaction to end. `make bench NAME=snapshot` measures
+// Push, pop and ack must not wait for an unrelated transaction to end. The table snapshot of compat/report measures
 // their speed in this situation.
 func TestMessagesAreDeliveredBesideAnOpenSnapshot(t *testing.T) {
 	t.Parallel()

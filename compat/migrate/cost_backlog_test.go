@@ -4,7 +4,6 @@ package migrate
 
 import (
 	"cmp"
-	"fmt"
 	"os"
 	"strconv"
 	"syscall"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"queenmq/cmd/queen/bench"
 	"queenmq/compat/internal/harness"
 )
 
@@ -37,44 +37,30 @@ func needDisk(t *testing.T, megabytes int) {
 	}
 }
 
-// backlog describes the records that wait on Kafka.
-type backlog struct {
-	topics, partitions int // partitions of each topic
-	megabytes          int // of values, before compression
-	size               int // of a value
-	fill               func(value []byte, id uint64)
-	codec              kgo.CompressionCodec
-}
-
-func (b backlog) records() int64 { return int64(b.megabytes) * 1e6 / int64(b.size) }
-
-// write creates the topics of a backlog, fills their partitions evenly, and returns their names.
-func (b backlog) write(c *cluster, prefix string) (topics []string) {
+// writeBacklog creates the topic, and fills its partitions evenly with random bytes.
+func (c *cluster) writeBacklog(records int64) {
 	c.t.Helper()
-	for i := range b.topics {
-		topics = append(topics, fmt.Sprint(prefix, i))
-		c.create(topics[i], b.partitions)
-	}
-	cl, err := kgo.NewClient(kgo.SeedBrokers(c.addr), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(b.codec))
+	c.create(backlogTopic, backlogPartitions)
+	payload, err := bench.NewPayload(bench.Random, recordBytes, uint64(time.Now().UnixNano()))
+	check(c.t, err)
+	cl, err := kgo.NewClient(kgo.SeedBrokers(c.addr), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	check(c.t, err)
 	defer cl.Close()
 	ctx := harness.Within(c.t, 20*time.Minute)
 	failed := kgo.AbortingFirstErrPromise(cl)
 	const run = 16 // consecutive records for one partition
-	for id := range b.records() {
-		n := int(id / run % int64(b.topics*b.partitions))
-		r := &kgo.Record{Topic: topics[n/b.partitions], Partition: int32(n % b.partitions), Value: make([]byte, b.size)}
-		b.fill(r.Value, uint64(id))
+	for id := range records {
+		r := &kgo.Record{Topic: backlogTopic, Partition: int32(id / run % backlogPartitions), Value: make([]byte, recordBytes)}
+		payload.Fill(r.Value, uint64(id))
 		cl.Produce(ctx, r, failed.Promise())
 	}
 	check(c.t, failed.Err())
-	return topics
 }
 
-// stored returns the sum of the topics' end offsets. A topic that does not exist counts 0.
-func (c *cluster) stored(topics ...string) (sum int64) {
+// stored returns the sum of the topic's end offsets, or 0 if it does not exist.
+func (c *cluster) stored() (sum int64) {
 	c.t.Helper()
-	ends, _ := c.admin.ListEndOffsets(c.t.Context(), topics...)
+	ends, _ := c.admin.ListEndOffsets(c.t.Context(), backlogTopic)
 	for _, partitions := range ends {
 		for _, end := range partitions {
 			sum += max(0, end.Offset)
@@ -83,18 +69,18 @@ func (c *cluster) stored(topics ...string) (sum int64) {
 	return sum
 }
 
-// awaitStored polls at an interval until the topics hold at least n records, and returns how many they
-// hold. It fails if the copying process exits or makes no progress for waitMax.
-func (c *cluster) awaitStored(copier *process, n int64, interval time.Duration, topics ...string) (stored int64) {
+// awaitStored polls until the topic holds at least n records, and returns how many it
+// holds. It fails if the copying process exits or makes no progress for waitMax.
+func (c *cluster) awaitStored(copier *process, n int64) (stored int64) {
 	c.t.Helper()
 	progressed := time.Now()
-	for tick := time.Tick(interval); stored < n; {
+	for tick := time.Tick(50 * time.Millisecond); stored < n; {
 		select {
 		case <-copier.exited:
 			c.t.Fatalf("%s has ended after %d of %d records", copier.cmd, stored, n)
 		case <-tick:
 		}
-		if now := c.stored(topics...); now > stored {
+		if now := c.stored(); now > stored {
 			stored, progressed = now, time.Now()
 		} else if time.Since(progressed) > waitMax {
 			c.t.Fatalf("the copy stays at %d of %d records", stored, n)

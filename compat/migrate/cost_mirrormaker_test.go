@@ -51,7 +51,7 @@ func startMirrorMaker(t *testing.T, source string) *mirrorMaker {
 
 // copy starts to copy a topic from its beginning, and returns the function that stops that. It is
 // tuned for throughput, and does not track offsets for groups.
-func (w *mirrorMaker) copy(t *testing.T, topic, target, compression string) (stop func()) {
+func (w *mirrorMaker) copy(t *testing.T, topic, target string) (stop func()) {
 	t.Helper()
 	w.connectors++
 	name := fmt.Sprint("round", w.connectors)
@@ -72,7 +72,6 @@ func (w *mirrorMaker) copy(t *testing.T, topic, target, compression string) (sto
 		"source.consumer.max.poll.records":     "5000",
 		"source.consumer.receive.buffer.bytes": "-1",
 		"producer.override.bootstrap.servers":  target,
-		"producer.override.compression.type":   compression,
 		"producer.override.batch.size":         "524288",
 		"producer.override.linger.ms":          "20",
 		"producer.override.max.request.size":   "4194304",

@@ -1,6 +1,6 @@
 // Package migrate tests `queen mirror` with Apache Kafka as the source. Run it with
-// `make migrate-test`, and its measurements with `make bench NAME=mirror`. The tests need the build tag
-// clients, and the measurements also bench.
+// `make migrate-test`, and its measurement with `make bench NAME=report ARGS='-tables mirror'`. The tests
+// need the build tag clients, and the measurement also bench.
 //
 // The two sides are compared through franz-go, kcat and the Java consumer, so a fault that the
 // mirror shares with its own verify command cannot hide.
@@ -19,7 +19,6 @@
 //	security_test.go          a source with TLS, SCRAM, ACLs and quotas
 //	way_back_test.go          the manual's MirrorMaker 2 configuration
 //	cost_rate_test.go         the rate against MirrorMaker 2
-//	cost_memory_test.go       the mirror's peak memory
 //	cost_backlog_test.go      the backlogs of both measurements
 //	cost_mirrormaker_test.go  a tuned MirrorMaker 2
 //	main_test.go              Kafka nodes and waiting

@@ -80,9 +80,9 @@ func (s *applicationSide) prepare(ctx context.Context, l *lab) error {
 	}
 	var t target
 	if s.start == nil {
-		t.database, err = own.newDatabase(ctx, false)
+		t.database, err = own.newDatabase(ctx)
 	} else {
-		t, err = own.startBroker(ctx, l.queen, false)
+		t, err = own.startBroker(ctx, l.queen)
 	}
 	if err != nil {
 		return err

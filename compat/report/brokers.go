@@ -7,47 +7,31 @@ import (
 	"sync/atomic"
 	"time"
 
-	"queenmq/cmd/queen/bench"
 	"queenmq/compat/broker"
 )
 
 // threeBrokers compares three brokers with a database that has a single one.
 func threeBrokers() []comparison {
-	ordered := liveWorkers{paced: true, partitions: 64, ordered: true}
-	all := []comparison{
-		{name: "Unordered, one partition", load: liveWorkers{paced: true, partitions: 1}.load},
-		{name: "Ordered, 64 partitions", load: ordered.load},
-		{name: "A partition per customer", load: liveWorkers{paced: true, ordered: true}.load},
-		{name: "Batches of 25, 12 partitions", load: liveWorkers{paced: true, partitions: 12, batch: 25, ordered: true}.load},
-		{name: "Ordered, separate acks", load: liveWorkers{paced: true, partitions: 64, ordered: true, separateAcks: true}.load},
-		{name: "Ordered, twelve queues of 6 partitions", load: liveWorkers{paced: true, partitions: 6, ordered: true, queues: 12}.load},
-		{name: "Ordered, TLS and login", load: ordered.load, start: startSecured},
-		{name: "Go worker, 32 handlers", load: goWorker(32)},
-		{name: "Kafka transactions over 10 partitions, 8 producers", load: transactions(8, 10, false), records: txnRecords},
-		{name: "Kafka produce, 1024 B JSON, 12 partitions", load: produce(stream{kind: bench.JSON, size: 1024, partitions: 12})},
-		{name: "Kafka latency at 5,000 records/s", load: endToEnd(stream{kind: bench.JSON, size: 1024, partitions: 12}), latency: true},
-		{name: "8 share consumers, 12 partitions", load: shareConsume(8, 12)},
+	row := func(name string, w liveWorkers) comparison {
+		return comparison{name: name, load: w.load, start: brokers(3, withFlags()), against: peer{name: "One", start: withFlags()}}
 	}
-	for i := range all {
-		one := all[i].start
-		if one == nil {
-			one = withFlags()
-		}
-		all[i].cpu = true
-		all[i].against = peer{name: "One", start: func(ctx context.Context, l *lab, _ bool) (target, error) { return one(ctx, l) }}
-		all[i].start = threeOf(one)
+	return []comparison{
+		row("Unordered, one partition", liveWorkers{order: "none", partitions: 1}),
+		row("Ordered, 64 partitions", liveWorkers{order: "partition", partitions: 64}),
+		row("A partition per customer", liveWorkers{order: "partition"}),
 	}
-	return all
 }
 
-// threeOf starts a broker with one, and two more on its database.
-func threeOf(one func(context.Context, *lab) (target, error)) func(context.Context, *lab) (target, error) {
+// brokers starts a broker with first, and more on its database until there are n.
+func brokers(n int, first starter) starter {
 	return func(ctx context.Context, l *lab) (target, error) {
-		t, err := one(ctx, l)
-		for err == nil && len(t.brokers) < 3 {
+		t, err := first(ctx, l)
+		for err == nil && len(t.brokers) < n {
 			err = l.addBroker(ctx, &t)
 		}
-		time.Sleep(2 * time.Second) // the brokers learn of each other
+		if n > 1 {
+			time.Sleep(2 * time.Second) // the brokers learn of each other
+		}
 		return t, err
 	}
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,46 +12,51 @@ import (
 // load builds a workload for a server.
 type load func(*lab, target) bench.Side
 
+// starter starts a server, which runs until the lab's scope ends.
+type starter func(context.Context, *lab) (target, error)
+
+// withFlags starts a broker with further flags.
+func withFlags(args ...string) starter {
+	return func(ctx context.Context, l *lab) (target, error) { return l.startBroker(ctx, l.queen, args...) }
+}
+
+// emptyDatabase is the server of a peer that is a library.
+func emptyDatabase(ctx context.Context, l *lab) (t target, err error) {
+	t.database, err = l.newDatabase(ctx)
+	return t, err
+}
+
 // peer is what Queen is compared with.
 type peer struct {
-	name string
-	// start is nil if the peer is the measured broker itself, under another load.
-	start func(ctx context.Context, l *lab, delayed bool) (target, error)
-	jvm   bool // needs a warm-up
+	name  string
+	start starter // nil if the peer is the measured broker itself, under another load
+	jvm   bool    // needs a warm-up
 }
 
 var (
-	riverPeer = peer{name: "River", start: func(ctx context.Context, l *lab, delayed bool) (t target, err error) {
-		t.database, err = l.newDatabase(ctx, delayed)
-		return t, err
-	}}
-	kafkaPeer = peer{name: "Kafka", jvm: true, start: func(ctx context.Context, l *lab, _ bool) (target, error) {
-		return l.startKafka(ctx)
-	}}
+	riverPeer = peer{name: "River", start: emptyDatabase}
+	kafkaPeer = peer{name: "Kafka", jvm: true, start: func(ctx context.Context, l *lab) (target, error) { return l.startKafka(ctx) }}
 	// syncingPeer is for loads that set flush.messages=1.
 	syncingPeer = peer{name: "Kafka syncing", jvm: true, start: kafkaPeer.start}
 )
-
-// otherQueen is a peer that runs another binary, or the same one with other flags.
-func otherQueen(name, binary string, args ...string) peer {
-	return peer{name: name, start: func(ctx context.Context, l *lab, delayed bool) (target, error) {
-		return l.startBroker(ctx, cmp.Or(binary, l.queen), delayed, args...)
-	}}
-}
 
 // comparison is one row of a table.
 type comparison struct {
 	name    string
 	load    load
 	against peer
-	other   load // the peer's load; nil if it is the same
-	// start runs the measured broker; nil uses the default flags.
-	start   func(context.Context, *lab) (target, error)
-	latency bool // compare latency instead of throughput
-	light   bool // the load writes little, so the sides alternate quickly and without checkpoints
-	records int  // per counted operation; 0 means 1
-	chart   bool // show it in the chart
-	cpu     bool // report the servers' CPU time instead of the peak RSS
+	other   load    // the peer's load; nil if it is the same
+	start   starter // of the measured broker; nil uses the default flags
+	latency bool    // compare latency instead of throughput
+	light   bool    // the load writes little, so the sides alternate quickly and without checkpoints
+	records int     // per counted operation; 0 means 1
+}
+
+func (c comparison) startQueen(ctx context.Context, l *lab) (target, error) {
+	if c.start == nil {
+		return l.startBroker(ctx, l.queen)
+	}
+	return c.start(ctx, l)
 }
 
 // lightTurn is shorter than the disk's slow phases, so that they affect both sides of a pair.
@@ -61,23 +65,17 @@ const lightTurn = 100 * time.Millisecond
 // result is a measured comparison.
 type result struct {
 	bench.Outcome
-	peakRSS int64      // of the broker, unless the load reports its own, in bytes; 0 if unknown
-	cpu     [2]cpuCost // of Queen and the peer, with comparison.cpu
+	peakRSS int64 // of the broker, unless the load reports its own, in bytes; 0 if unknown
 }
 
 // compare starts the servers, runs the rounds and stops the servers.
-func (l *lab) compare(ctx context.Context, c comparison, delayed bool) (r result, err error) {
+func (l *lab) compare(ctx context.Context, c comparison) (r result, err error) {
 	stop := l.scope()
 	defer func() { err = errors.Join(err, stop()) }()
-	var queen target
-	if c.start != nil {
-		queen, err = c.start(ctx, l)
-	} else {
-		queen, err = l.startBroker(ctx, l.queen, delayed)
-	}
+	queen, err := c.startQueen(ctx, l)
 	other := queen
 	if err == nil && c.against.start != nil {
-		other, err = c.against.start(ctx, l, delayed)
+		other, err = c.against.start(ctx, l)
 	}
 	if err != nil {
 		return r, err
@@ -98,10 +96,6 @@ func (l *lab) compare(ctx context.Context, c comparison, delayed bool) (r result
 		return r, err
 	}
 	a, b := c.load(l, queen), c.other(l, other)
-	if c.cpu {
-		plan.Discard++ // each new connection to PostgreSQL first compiles the functions
-		a, b = withCPU{a, queen, &r.cpu[0]}, withCPU{b, other, &r.cpu[1]}
-	}
 	r.Outcome, err = bench.Run(ctx, plan, a, b)
 	r.peakRSS = peakRSS(queen.brokers[0].PID())
 	if client, ok := a.(interface{ peakRSS() int64 }); ok {
@@ -123,15 +117,11 @@ func (l *lab) warmKafka(ctx context.Context, side bench.Side) error {
 
 // againstBase changes a comparison to one with the -base binary under the same load.
 func (l *lab) againstBase(c comparison) comparison {
-	start := c.start
-	c.other, c.against = nil, otherQueen("The base", l.base)
-	if start != nil {
-		c.against.start = func(ctx context.Context, l *lab, _ bool) (target, error) {
-			defer func(queen string) { l.queen = queen }(l.queen)
-			l.queen = l.base
-			return start(ctx, l)
-		}
-	}
+	c.other, c.against = nil, peer{name: "The base", start: func(ctx context.Context, l *lab) (target, error) {
+		defer func(queen string) { l.queen = queen }(l.queen)
+		l.queen = l.base
+		return c.startQueen(ctx, l)
+	}}
 	return c
 }
 

@@ -19,32 +19,21 @@ const (
 	completeLeadIn, completeRound = 2500 * time.Millisecond, 3 * time.Second
 	// completeBacklog is more jobs than a round works off.
 	completeBacklog = 150_000
-	// completeConnections is enough for three brokers and the handlers.
+	// completeConnections is enough for a broker and the handlers.
 	completeConnections = 100
-	storedReceipts      = 900_000
 )
 
 // completingInSQL lists the loads whose handlers complete a job in the transaction that has its effect.
 func completingInSQL() []comparison {
 	one := onOwnServer(withFlags())
-	against := func(name string, start func(context.Context, *lab) (target, error)) peer {
-		return peer{name: name, start: func(ctx context.Context, l *lab, _ bool) (target, error) { return start(ctx, l) }}
-	}
-	river := against("River", onOwnServer(func(ctx context.Context, l *lab) (target, error) { return riverPeer.start(ctx, l, false) }))
 	return []comparison{
-		{name: "Unordered, one partition", load: queenEffects{}.load, start: one, against: river, other: riverEffectsLoad},
-		{name: "Three brokers", load: queenEffects{}.load, start: onOwnServer(threeOf(withFlags())), against: river, other: riverEffectsLoad},
-		{name: "Ordered, 100 partitions", load: queenEffects{partitions: 100}.load, start: one, against: river, other: riverEffectsLoad},
-		{
-			name: rounded(10*storedReceipts) + " stored receipts", load: queenEffects{receipts: 10 * storedReceipts}.load, start: one,
-			against: against("A tenth", one), other: queenEffects{receipts: storedReceipts}.load,
-		},
-		{name: "The cost of `Complete`", load: queenEffects{}.load, start: one, against: against("Only an ack", one), other: queenEffects{ackOnly: true}.load},
+		{name: "Unordered, one partition", load: queenEffects{}.load, start: one, against: peer{name: "River", start: onOwnServer(emptyDatabase)}, other: riverEffectsLoad},
+		{name: "The cost of `Complete`", load: queenEffects{}.load, start: one, against: peer{name: "Only an ack", start: one}, other: queenEffects{ackOnly: true}.load},
 	}
 }
 
 // onOwnServer gives a target a PostgreSQL server of its own, with connections for the handlers.
-func onOwnServer(start func(context.Context, *lab) (target, error)) func(context.Context, *lab) (target, error) {
+func onOwnServer(start starter) starter {
 	return func(ctx context.Context, l *lab) (target, error) {
 		own, err := startLab(ctx, options{queen: l.queen, settings: map[string]string{"max_connections": fmt.Sprint(completeConnections)}}, 0)
 		l.onClose(own.close)

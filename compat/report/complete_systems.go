@@ -25,11 +25,9 @@ const (
 	effectPush = 500
 )
 
-// queenEffects is the Go worker on a job queue. By default the group is unordered and has one partition.
+// queenEffects is the Go worker on a job queue. The group is unordered and has one partition.
 type queenEffects struct {
-	partitions int  // if set, the group is ordered
-	receipts   int  // stored before the first round
-	ackOnly    bool // the handlers do not call Complete
+	ackOnly bool // the handlers do not call Complete
 
 	lab    *lab
 	target target
@@ -48,12 +46,8 @@ func (*queenEffects) Name() string { return "Go worker" }
 func (*queenEffects) Close(context.Context) error { return nil }
 
 func (q *queenEffects) open(ctx context.Context, pool *pgxpool.Pool) (err error) {
-	order := "none"
-	if q.partitions > 0 {
-		order = "partition"
-	}
 	q.pool = pool
-	q.queue, err = q.lab.createJobQueue(ctx, q.target, order, "workerGroups="+effectGroup)
+	q.queue, err = q.lab.createJobQueue(ctx, q.target, "none", "workerGroups="+effectGroup)
 	if err == nil {
 		q.broker, err = client.New(client.Config{URL: q.queue.url})
 	}
@@ -63,8 +57,8 @@ func (q *queenEffects) open(ctx context.Context, pool *pgxpool.Pool) (err error)
 func (q *queenEffects) add(ctx context.Context, first, last int64) error {
 	var items [][]byte
 	for n := first; n <= last; n++ {
-		items = append(items, fmt.Appendf(nil, `{"queue":"%s","partition":"%d","transactionId":"%s","payload":"%-*d"}`,
-			q.queue.name, n/effectPush%int64(max(q.partitions, 1)), uuid.New(), jobBytes-2, n))
+		items = append(items, fmt.Appendf(nil, `{"queue":"%s","partition":"0","transactionId":"%s","payload":"%-*d"}`,
+			q.queue.name, uuid.New(), jobBytes-2, n))
 		if len(items) == effectPush || n == last {
 			if _, err := q.broker.Push(ctx, items...); err != nil {
 				return err
@@ -72,18 +66,12 @@ func (q *queenEffects) add(ctx context.Context, first, last int64) error {
 			items = nil
 		}
 	}
-	if first > 1 || q.receipts == 0 {
-		return nil
-	}
-	// The receipts of the jobs just before offset 0. They are too recent to be deleted during the run.
-	_, err := q.pool.Exec(ctx, `INSERT INTO queen.job_receipts (partition_id, group_name, record_offset, generation, settled_at)
-		SELECT (SELECT id FROM queen.log_partitions), $1, n, 0, now() + n * interval '10 microseconds' FROM (SELECT generate_series(-$2::bigint, -1)) s(n)`, effectGroup, q.receipts)
-	return err
+	return nil
 }
 
 func (q *queenEffects) work(ctx context.Context, handle effectHandler) error {
 	worker, err := client.NewWorker(client.WorkerConfig{
-		Client: client.Config{URL: q.queue.url, Transport: q.target.inTurn(&http.Transport{MaxIdleConnsPerHost: completeHandlers})},
+		Client: client.Config{URL: q.queue.url, Transport: &http.Transport{MaxIdleConnsPerHost: completeHandlers}},
 		Queue:  q.queue.name, Group: effectGroup, Concurrency: completeHandlers,
 	}, func(ctx context.Context, job *client.Job) error {
 		var number int64
@@ -110,7 +98,7 @@ func (q *queenEffects) work(ctx context.Context, handle effectHandler) error {
 func (q *queenEffects) awaitSweep(ctx context.Context) error {
 	var unsettled, settled int64
 	const unsettledSQL = "SELECT count(*) FROM queen.job_receipts WHERE settled_at IS NULL"
-	err := q.pool.QueryRow(ctx, "SELECT ("+unsettledSQL+"), count(*) FROM queen.job_receipts WHERE settled_at > now() - $1::interval AND record_offset >= 0",
+	err := q.pool.QueryRow(ctx, "SELECT ("+unsettledSQL+"), count(*) FROM queen.job_receipts WHERE settled_at > now() - $1::interval",
 		completeLeadIn+completeRound).Scan(&unsettled, &settled)
 	if err != nil {
 		return err

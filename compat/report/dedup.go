@@ -2,14 +2,10 @@ package main
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"time"
-
-	"github.com/google/uuid"
-	"github.com/twmb/franz-go/pkg/kgo"
-	"golang.org/x/sync/errgroup"
+	"net/http"
+	"strings"
 
 	"queenmq/cmd/queen/bench"
 	"queenmq/queen/api"
@@ -27,8 +23,6 @@ func deduplication() []comparison {
 		{name: "The same, and half are duplicates", load: half, against: peer{name: "No duplicates"}, other: filled, light: true},
 		{name: "A million ids, without the cache", load: filled, against: peer{name: "No window"}, other: noWindow, start: withFlags("--no-dedup-cache")},
 		{name: "A million ids, `dedupScope=queue`", load: withOptions(filled, `{"dedupScope":"queue"}`), against: peer{name: "Partition scope"}, other: filled, light: true},
-		{name: "A million ids, `dedupUntil=completed`", load: withOptions(filled, `{"dedupUntil":"completed"}`), against: peer{name: "The whole window"}, other: filled, light: true},
-		{name: "Kafka transactions, a million ids", load: idTransactions(true), against: peer{name: "No id source"}, other: idTransactions(false), light: true},
 	}
 }
 
@@ -54,101 +48,33 @@ func (p configuredPush) Prepare(ctx context.Context) error {
 	return p.Push.Prepare(ctx)
 }
 
-// idTxn commits transactions of one batch, whose records have a random id in a header. The embedded
-// side only creates and deletes the topic.
-type idTxn struct {
-	*bench.Kafka
-	producers []*kgo.Client
-}
-
-const idTxnRecords = 100
-
-// idTransactions returns that load. With source, the topic deduplicates by the header.
-func idTransactions(source bool) load {
-	return func(l *lab, t target) bench.Side {
-		s := stream{kind: bench.Text, size: 256, partitions: 12}
-		if source {
-			s.config = map[string]string{"queen.dedup.source": "header:id", "queen.dedup.window.seconds": "3600", "queen.dedup.scope": "partition"}
-		}
-		return &idTxn{Kafka: s.side(l, t, 8, linger)}
+// cacheMemory measures the memory that the dedup cache takes for an id.
+func cacheMemory(ctx context.Context, l *lab) (_ []figure, err error) {
+	stop := l.scope()
+	defer func() { err = errors.Join(err, stop()) }()
+	t, err := l.startBroker(ctx, l.queen)
+	if err != nil {
+		return nil, err
 	}
-}
-
-// Prepare implements bench.Side.
-func (x *idTxn) Prepare(ctx context.Context) error {
-	if err := x.Kafka.Prepare(ctx); err != nil {
-		return err
+	p := newPush(l, t, 8, 100, 1)
+	p.Fill = int64(l.size(10 * windowIDs))
+	if err := p.Prepare(ctx); err != nil {
+		return nil, err
 	}
-	for i := range x.Connections {
-		p, err := kgo.NewClient(kgo.SeedBrokers(x.Brokers...), kgo.DefaultProduceTopic(x.Topic), kgo.TransactionalID(fmt.Sprint(x.Topic, "-", i)),
-			kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerLinger(x.Linger))
-		if err != nil {
-			return err
-		}
-		x.producers = append(x.producers, p)
+	broker, err := client.New(client.Config{URL: "http://" + t.http})
+	if err != nil {
+		return nil, err
 	}
-	const fillRecords = 5000
-	return x.each(ctx, func(ctx context.Context, client, n int) (more bool, err error) {
-		return (n+1)*fillRecords*x.Connections < windowIDs, x.transact(ctx, client, n, fillRecords, 8)
-	})
-}
-
-// Round implements bench.Side.
-func (x *idTxn) Round(ctx context.Context, t bench.Times, m *bench.Meter) error {
-	to := m.Begin(time.Now(), t)
-	return x.each(ctx, func(ctx context.Context, client, n int) (more bool, err error) {
-		start := time.Now()
-		err = x.transact(ctx, client, n, idTxnRecords, x.Payload.Size())
-		m.Shard(client).Answered(start, time.Now(), idTxnRecords, idTxnRecords*x.Payload.Size())
-		return time.Now().Before(to), err
-	})
-}
-
-// each repeats a step in every client, and counts the repetitions in n.
-func (x *idTxn) each(ctx context.Context, step func(ctx context.Context, client, n int) (more bool, err error)) error {
-	g, ctx := errgroup.WithContext(ctx)
-	for client := range x.producers {
-		g.Go(func() error {
-			for n := 0; ; n++ {
-				more, err := step(ctx, client, n)
-				if err != nil || !more {
-					return err
-				}
-			}
-		})
+	metrics, err := broker.Do(ctx, http.MethodGet, "/metrics/prometheus", nil)
+	if err != nil {
+		return nil, err
 	}
-	return g.Wait()
-}
-
-// transact commits a client's transaction number n, with the first size bytes of each value.
-func (x *idTxn) transact(ctx context.Context, client, n, count, size int) error {
-	records := make([]*kgo.Record, count)
-	for i := range records {
-		id, value := uuid.New(), make([]byte, x.Payload.Size())
-		x.Payload.Fill(value, binary.BigEndian.Uint64(id[:]))
-		records[i] = &kgo.Record{
-			Partition: int32((client + n) % x.Partitions), Value: value[:size], Headers: []kgo.RecordHeader{{Key: "id", Value: []byte(id.String())}},
+	var bytes, ids float64
+	for name, value := range map[string]*float64{"queen_dedup_cache_bytes": &bytes, "queen_dedup_cache_hashes": &ids} {
+		_, sample, _ := strings.Cut(string(metrics), "\n"+name+" ")
+		if _, err := fmt.Sscan(sample, value); err != nil {
+			return nil, fmt.Errorf("read the metric %s: %w", name, err)
 		}
 	}
-	p := x.producers[client]
-	if err := p.BeginTransaction(); err != nil {
-		return err
-	}
-	if err := p.ProduceSync(ctx, records...).FirstErr(); err != nil {
-		return err
-	}
-	return p.EndTransaction(ctx, kgo.TryCommit)
-}
-
-// Verify implements bench.Side. The report never calls it.
-func (x *idTxn) Verify(context.Context) (bench.Verified, error) {
-	return bench.Verified{}, errors.ErrUnsupported
-}
-
-// Close implements bench.Side.
-func (x *idTxn) Close(ctx context.Context) error {
-	for _, p := range x.producers {
-		p.Close()
-	}
-	return x.Kafka.Close(ctx)
+	return []figure{{"Cache memory with " + rounded(ids) + " ids in one partition", fmt.Sprintf("%.1f bytes per id", bytes/ids)}}, nil
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -79,9 +80,9 @@ func (l *lab) djangoRound(ctx context.Context, cmd *exec.Cmd, side string) (_ []
 	}
 	var t target
 	if side == "queen" {
-		t, err = l.startBroker(ctx, l.queen, false)
+		t, err = l.startBroker(ctx, l.queen)
 	} else {
-		t.database, err = l.newDatabase(ctx, false)
+		t.database, err = l.newDatabase(ctx)
 	}
 	socket := filepath.Join(dir, "redis")
 	if err == nil && side == "celery" {
@@ -114,4 +115,20 @@ func (l *lab) startRedis(ctx context.Context, socket string) error {
 		_, err := os.Stat(socket)
 		return err
 	})
+}
+
+// numbersOf runs a command that prints a JSON array of n numbers.
+func numbersOf(cmd *exec.Cmd, n int) (numbers []float64, _ error) {
+	cmd.Stderr = os.Stderr
+	out, err := cmd.Output()
+	if err == nil {
+		err = json.Unmarshal(out, &numbers)
+	}
+	if err == nil && len(numbers) != n {
+		err = fmt.Errorf("it printed %d numbers, want %d", len(numbers), n)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", cmd, err)
+	}
+	return numbers, nil
 }

@@ -18,7 +18,7 @@ const goWorkerBacklog = 5 * backlog
 
 func goWorker(handlers int) load {
 	return func(l *lab, t target) bench.Side {
-		return &clientWork{Pop: &bench.Pop{Push: newPush(l, t, 8, 100, 1), Messages: goWorkerBacklog}, target: t, handlers: handlers}
+		return &clientWork{Pop: &bench.Pop{Push: newPush(l, t, 8, 100, 1), Messages: goWorkerBacklog}, handlers: handlers}
 	}
 }
 
@@ -26,7 +26,6 @@ func goWorker(handlers int) load {
 // new unordered group in each round. A job counts once its completion is committed.
 type clientWork struct {
 	*bench.Pop // fills the queue
-	target     target
 	handlers   int
 	rounds     int
 }
@@ -43,7 +42,7 @@ func (c *clientWork) Round(ctx context.Context, t bench.Times, m *bench.Meter) e
 		m.Shard(0).Answered(time.Time{}, time.Now(), n, n*c.Payload.Size())
 	}}
 	worker, err := client.NewWorker(client.WorkerConfig{
-		URLs: []string{"http://" + c.Addr}, Client: client.Config{Transport: c.target.inTurn(transport)},
+		URLs: []string{"http://" + c.Addr}, Client: client.Config{Transport: transport},
 		Queue: c.Queue, Group: fmt.Sprint("round", c.rounds), Unordered: true, Concurrency: c.handlers,
 	}, func(context.Context, *client.Job) error { return nil })
 	if err != nil {

@@ -36,7 +36,7 @@ type javaLoad struct {
 	name               string
 	kind               javaKind
 	topics, partitions int
-	threeBrokers       bool
+	brokers            int           // 0 means 1
 	roundTrip          time.Duration // added to PostgreSQL's
 	producerConfig     string        // for all sides, as producer.NAME=VALUE
 }
@@ -44,15 +44,13 @@ type javaLoad struct {
 func (load javaLoad) paced() bool { return load.kind == javaIdle || load.kind == javaSteady }
 
 func javaLoads() []javaLoad {
-	// The loads with many topics come last, because Kafka removes their files a minute later.
+	// The load with many topics comes last, because Kafka removes its files a minute later.
 	return []javaLoad{
 		{name: "One record at a time", kind: javaSingle, topics: 1, partitions: 1},
 		{name: "Bulk, 1 partition, PostgreSQL nearby", kind: javaBulk, topics: 1, partitions: 1},
 		{name: "Bulk, 12 partitions", kind: javaBulk, topics: 1, partitions: 12},
 		{name: "Steady, one broker", kind: javaSteady, topics: steadyTopics, partitions: steadyPartitions},
-		{name: "Steady, three brokers", kind: javaSteady, topics: steadyTopics, partitions: steadyPartitions, threeBrokers: true},
-		{name: "Wide, three brokers", kind: javaSteady, topics: 400, partitions: 6, threeBrokers: true},
-		{name: "Idle, three brokers", kind: javaIdle, topics: 400, partitions: 6, threeBrokers: true},
+		{name: "Idle, three brokers", kind: javaIdle, topics: 400, partitions: 6, brokers: 3},
 	}
 }
 
@@ -61,7 +59,6 @@ func distantJavaLoads() []javaLoad {
 		return javaLoad{name: name, kind: javaBulk, topics: 1, partitions: 1, roundTrip: roundTrip, producerConfig: config}
 	}
 	return []javaLoad{
-		bulk("PostgreSQL 1 ms away", time.Millisecond, ""),
 		bulk("PostgreSQL 2 ms away", 2*time.Millisecond, ""),
 		bulk("PostgreSQL 2 ms away, `batch.size=262144`", 2*time.Millisecond, "producer.batch.size=262144"),
 	}
@@ -175,7 +172,7 @@ func (s *javaSide) start(ctx context.Context, l *lab, load javaLoad) (err error)
 		s.pids = childrenRunning("kafka.Kafka")
 		return err
 	}
-	s.ownServer, err = l.startOwnServer(ctx, s.binary, load.threeBrokers, load.roundTrip)
+	s.ownServer, err = l.startOwnServer(ctx, s.binary, load.brokers, load.roundTrip)
 	return err
 }
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"queenmq/cmd/queen/bench"
+	"queenmq/compat/testkit/poll"
 )
 
 const (
@@ -32,11 +33,10 @@ func againstJetStream() (all []comparison) {
 		{name: "Single messages, 1 client", clients: 1, batch: 1},
 		{name: "Single messages, 32 clients", clients: 32, batch: 1},
 		{name: "Batches of 100, 8 clients", clients: 8, batch: 100},
-		{name: "Batches of 100, 8 clients, half resent", clients: 8, batch: 100, resent: 50},
 	} {
 		for _, p := range peers {
 			// A batch can take the syncing peer longer than a light turn.
-			all = append(all, comparison{name: ids.name, load: ids.push, against: p, other: ids.publish, light: ids.batch == 1})
+			all = append(all, comparison{name: ids.name, load: push(ids.clients, ids.batch), against: p, other: ids.publish, light: ids.batch == 1})
 		}
 	}
 	return all
@@ -44,7 +44,7 @@ func againstJetStream() (all []comparison) {
 
 // jetStreamPeer is a nats-server with the default settings, apart from one of its jetstream block.
 func jetStreamPeer(name, setting string) peer {
-	return peer{name: name, start: func(ctx context.Context, l *lab, _ bool) (t target, err error) {
+	return peer{name: name, start: func(ctx context.Context, l *lab) (t target, err error) {
 		dir, err := l.tempDir()
 		if err != nil {
 			return t, err
@@ -66,18 +66,49 @@ func jetStreamPeer(name, setting string) peer {
 	}}
 }
 
+// startListening runs a peer until the lab's scope ends, and waits until it listens on addr.
+func (l *lab) startListening(ctx context.Context, cmd *exec.Cmd, addr string) error {
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	running, exited := context.WithCancelCause(ctx)
+	waited := make(chan struct{})
+	go func() {
+		defer close(waited)
+		_ = cmd.Wait() // the process state tells more
+		exited(fmt.Errorf("%s ended with %s", filepath.Base(cmd.Path), cmd.ProcessState))
+	}()
+	l.onClose(func() error {
+		_ = cmd.Process.Kill() // it may have ended
+		<-waited
+		return nil
+	})
+	return awaitListener(running, addr)
+}
+
+func freeAddress(ctx context.Context) (string, error) {
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
+	if err != nil {
+		return "", err
+	}
+	return listener.Addr().String(), listener.Close()
+}
+
+func awaitListener(ctx context.Context, addr string) error {
+	return poll.Within(time.Minute).Retry(ctx, func() error {
+		conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+		if err != nil {
+			return err
+		}
+		return conn.Close()
+	})
+}
+
 // idLoad is a load of messages with random ids. Each client has a connection, and waits for a batch's acks
-// before it sends the next. Both sides fail unless they report as many duplicates as were resent.
+// before it sends the next.
 type idLoad struct {
 	name           string
 	clients, batch int
-	resent         int // messages of a batch that repeat those of a random earlier batch
-}
-
-func (ids idLoad) push(l *lab, t target) bench.Side {
-	p := newPush(l, t, ids.clients, ids.batch, 1)
-	p.Duplicates = ids.resent
-	return p
 }
 
 func (ids idLoad) publish(l *lab, t target) bench.Side {
@@ -97,7 +128,6 @@ type jetStream struct {
 type publisher struct {
 	*jetStream
 	client jetstream.JetStream
-	stored []uuid.UUID // the ids that it may resend
 }
 
 func (*jetStream) Name() string { return "JetStream" }
@@ -143,37 +173,26 @@ func (j *jetStream) Round(ctx context.Context, t bench.Times, m *bench.Meter) er
 }
 
 func (p *publisher) sendOne(ctx context.Context, shard *bench.Shard) error {
-	ack, err := p.client.PublishMsg(ctx, p.message(uuid.New()))
+	ack, err := p.client.PublishMsg(ctx, p.message())
 	if err != nil {
 		return err
 	}
-	return p.count(ack, false, shard)
+	return p.count(ack, shard)
 }
 
 func (p *publisher) sendBatch(ctx context.Context, shard *bench.Shard) error {
-	ids := make([]uuid.UUID, 0, p.batch)
-	if len(p.stored) > 0 {
-		from := p.resent * rand.IntN(len(p.stored)/p.resent)
-		ids = append(ids, p.stored[from:from+p.resent]...)
-	}
-	resent := len(ids)
-	for len(ids) < p.batch {
-		ids = append(ids, uuid.New())
-	}
-	p.stored = append(p.stored, ids[p.batch-p.resent:]...)
-
 	futures := make([]jetstream.PubAckFuture, p.batch)
-	for i, id := range ids {
+	for i := range futures {
 		var err error
-		futures[i], err = p.client.PublishMsgAsync(p.message(id))
+		futures[i], err = p.client.PublishMsgAsync(p.message())
 		if err != nil {
 			return err
 		}
 	}
-	for i, future := range futures {
+	for _, future := range futures {
 		select {
 		case ack := <-future.Ok():
-			if err := p.count(ack, i < resent, shard); err != nil {
+			if err := p.count(ack, shard); err != nil {
 				return err
 			}
 		case err := <-future.Err():
@@ -185,17 +204,17 @@ func (p *publisher) sendBatch(ctx context.Context, shard *bench.Shard) error {
 	return nil
 }
 
-func (p *publisher) message(id uuid.UUID) *nats.Msg {
-	value := make([]byte, p.payload.Size())
+func (p *publisher) message() *nats.Msg {
+	id, value := uuid.New(), make([]byte, p.payload.Size())
 	p.payload.Fill(value, uint64(id.ID()))
 	return &nats.Msg{Subject: p.stream, Header: nats.Header{jetstream.MsgIDHeader: {id.String()}}, Data: value}
 }
 
 // count checks an ack and counts its message. Counting whole batches would lose much of a round
 // when the server syncs each message.
-func (p *publisher) count(ack *jetstream.PubAck, resent bool, shard *bench.Shard) error {
-	if ack.Duplicate != resent {
-		return fmt.Errorf("the ack of message %d has duplicate=%t, want %t", ack.Sequence, ack.Duplicate, resent)
+func (p *publisher) count(ack *jetstream.PubAck, shard *bench.Shard) error {
+	if ack.Duplicate {
+		return fmt.Errorf("message %d has a new id, but is acknowledged as a duplicate", ack.Sequence)
 	}
 	shard.Answered(time.Time{}, time.Now(), 1, p.payload.Size())
 	return nil

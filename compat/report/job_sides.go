@@ -35,11 +35,10 @@ var jobColumns = []string{"PostgreSQL's CPU", "Brokers' CPU", "WAL", "Delay, p50
 
 // jobSide is a job system on a server of its own, and its results by round.
 type jobSide struct {
-	name         string
-	system       jobSystem
-	binary       string // empty for River
-	threeBrokers bool
-	failEvery    int64 // if set, one of so many jobs fails
+	name      string
+	system    jobSystem
+	binary    string // empty for River
+	failEvery int64  // if set, one of so many jobs fails
 
 	ownServer
 	pushJob pushJob
@@ -52,7 +51,7 @@ type jobSide struct {
 type jobLoad func(ctx context.Context, s *jobSide, done <-chan struct{}) ([]time.Duration, error)
 
 func (s *jobSide) start(ctx context.Context, l *lab) (err error) {
-	s.ownServer, err = l.startOwnServer(ctx, s.binary, s.threeBrokers, 0)
+	s.ownServer, err = l.startOwnServer(ctx, s.binary, 1, 0)
 	if err != nil {
 		return err
 	}

@@ -6,11 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"net/http"
 	"net/url"
 	"os/exec"
-	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
@@ -18,8 +16,6 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/riverqueue/river"
 	"github.com/riverqueue/river/riverdriver/riverpgxv5"
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
 	"queenmq/queen/api"
@@ -30,9 +26,6 @@ const (
 	waitingWorkers = 8
 	// riverWorkers is for the default cooldown, with which each worker gets at most ten jobs a second.
 	riverWorkers = 100
-	jobKeys      = 1000
-	// committedRecords is more offsets than a run commits.
-	committedRecords = 500_000
 	// retryWait is longer than any run.
 	retryWait = time.Hour
 )
@@ -62,10 +55,9 @@ func (l *lab) createJobQueue(ctx context.Context, t target, order string, option
 
 // queenJobs is a job queue of one partition. By default, HTTP workers take one job per pop, which carries the previous ack.
 type queenJobs struct {
-	order                  string // of the group; "none" by default
-	separateAcks, goWorker bool
-	fromSQL                bool // push with queen.push
-	inTransaction          bool // with fromSQL, push between the application's BEGIN and COMMIT
+	order    string // of the group; "none" by default
+	goWorker bool
+	fromSQL  bool // push with queen.push, between the application's BEGIN and COMMIT
 }
 
 func (o queenJobs) start(ctx context.Context, l *lab, t target, handle jobHandler) (pushJob, error) {
@@ -73,7 +65,7 @@ func (o queenJobs) start(ctx context.Context, l *lab, t target, handle jobHandle
 	if err != nil {
 		return nil, err
 	}
-	queue, cfg := q.name, client.Config{URL: q.url, Transport: t.inTurn(&http.Transport{MaxIdleConnsPerHost: jobPushesMax})}
+	queue, cfg := q.name, client.Config{URL: q.url, Transport: &http.Transport{MaxIdleConnsPerHost: jobPushesMax}}
 	broker, err := client.New(cfg)
 	if err != nil {
 		return nil, err
@@ -92,25 +84,15 @@ func (o queenJobs) start(ctx context.Context, l *lab, t target, handle jobHandle
 		return o.sqlPush(ctx, l, t, queue)
 	}
 	return func(ctx context.Context, payload []byte) error {
-		key := ""
-		if o.order == "key" {
-			key = fmt.Sprintf(`"key":"k%d",`, rand.IntN(jobKeys))
-		}
-		_, err := broker.Push(ctx, fmt.Appendf(nil, `{"queue":"%s",%s"transactionId":"%s","payload":%s}`, queue, key, uuid.New(), payload))
+		_, err := broker.Push(ctx, fmt.Appendf(nil, `{"queue":"%s","transactionId":"%s","payload":%s}`, queue, uuid.New(), payload))
 		return err
 	}, nil
 }
 
-func (o queenJobs) work(ctx context.Context, broker *client.Client, queue string, handle jobHandler) error {
+func (queenJobs) work(ctx context.Context, broker *client.Client, queue string, handle jobHandler) error {
 	var acks []api.Ack
 	for {
-		var batch api.Batch
-		var err error
-		if o.separateAcks && len(acks) > 0 {
-			batch.Acknowledgments, err = broker.Ack(ctx, acks...)
-		} else {
-			batch, err = broker.AckAndPop(ctx, queue, "", url.Values{"batch": {"1"}, "wait": {"true"}}, acks...)
-		}
+		batch, err := broker.AckAndPop(ctx, queue, "", url.Values{"batch": {"1"}, "wait": {"true"}}, acks...)
 		if err := cmp.Or(err, refusedAck(batch.Acknowledgments)); err != nil {
 			return err
 		}
@@ -125,7 +107,7 @@ func (o queenJobs) work(ctx context.Context, broker *client.Client, queue string
 	}
 }
 
-func (o queenJobs) sqlPush(ctx context.Context, l *lab, t target, queue string) (pushJob, error) {
+func (queenJobs) sqlPush(ctx context.Context, l *lab, t target, queue string) (pushJob, error) {
 	pool, err := pgxpool.New(ctx, t.database)
 	if err != nil {
 		return nil, err
@@ -136,13 +118,8 @@ func (o queenJobs) sqlPush(ctx context.Context, l *lab, t target, queue string) 
 	})
 	const push = "SELECT queen.push($1, $2::jsonb, transaction_id => $3)"
 	return func(ctx context.Context, payload []byte) error {
-		args := []any{queue, string(payload), uuid.NewString()}
-		if !o.inTransaction {
-			_, err := pool.Exec(ctx, push, args...)
-			return err
-		}
 		return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
-			_, err := tx.Exec(ctx, push, args...)
+			_, err := tx.Exec(ctx, push, queue, string(payload), uuid.NewString())
 			return err
 		})
 	}, nil
@@ -187,36 +164,6 @@ func (o riverJobs) start(ctx context.Context, l *lab, t target, handle jobHandle
 			return err
 		})
 	}, c.Start(ctx)
-}
-
-// offsetCommits is a Kafka group whose "job" is the commit of its next offset in one partition.
-func offsetCommits(ctx context.Context, l *lab, t target, handle jobHandler) (pushJob, error) {
-	kafka, err := kgo.NewClient(kgo.SeedBrokers(t.kafka))
-	if err != nil {
-		return nil, err
-	}
-	l.onClose(func() error {
-		kafka.Close()
-		return nil
-	})
-	admin, topic := kadm.NewClient(kafka), l.name()
-	if _, err := admin.CreateTopic(ctx, 1, -1, nil, topic); err != nil {
-		return nil, err
-	}
-	// A consumer commits only offsets that the log has.
-	records := make([]*kgo.Record, committedRecords)
-	for i := range records {
-		records[i] = &kgo.Record{Topic: topic}
-	}
-	var next atomic.Int64
-	return func(ctx context.Context, payload []byte) error {
-		offsets := kadm.Offsets{}
-		offsets.AddOffset(topic, 0, next.Add(1), -1)
-		if err := admin.CommitAllOffsets(ctx, topic, offsets); err != nil {
-			return err
-		}
-		return handle(payload)
-	}, kafka.ProduceSync(ctx, records...).FirstErr()
 }
 
 // keepRunning starts n copies of work, and cancels them when the lab's scope ends.

@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -20,9 +18,6 @@ import (
 	"queenmq/store/localpg"
 )
 
-// addedRoundTrip is the delay of a database on a managed service.
-const addedRoundTrip = time.Millisecond
-
 // lab runs the servers that are measured. All but Kafka use one embedded PostgreSQL, each with a
 // database of its own.
 type lab struct {
@@ -30,7 +25,7 @@ type lab struct {
 	dataDir string
 	pg      broker.PG
 	db      *bench.Database
-	delay   *proxy.Server
+	delay   *proxy.Server   // nil unless the round trip to PostgreSQL is lengthened
 	kafka   *kafkanode.Node // started on first use, and then kept so that it stays warm
 	warm    map[string]bool // the kinds of load that Kafka has had
 	serial  int
@@ -57,6 +52,9 @@ func startLab(ctx context.Context, o options, delay time.Duration) (l *lab, err 
 		return l, err
 	}
 	l.onClose(func() error { return l.db.Close(context.WithoutCancel(ctx)) })
+	if delay == 0 {
+		return l, nil
+	}
 	l.delay, err = startDelayProxy(ctx, l.pg.Socket(), delay)
 	if err != nil {
 		return l, err
@@ -113,8 +111,8 @@ func (l *lab) exec(ctx context.Context, databaseURL, sql string) error {
 	return err
 }
 
-// newDatabase creates a database and returns its URL. With delayed, the URL is the proxy's.
-func (l *lab) newDatabase(ctx context.Context, delayed bool) (string, error) {
+// newDatabase creates a database and returns its URL.
+func (l *lab) newDatabase(ctx context.Context) (string, error) {
 	name := l.name()
 	if err := l.exec(ctx, l.pg.URL(), "CREATE DATABASE "+name); err != nil {
 		return "", err
@@ -123,7 +121,7 @@ func (l *lab) newDatabase(ctx context.Context, delayed bool) (string, error) {
 		return l.exec(context.WithoutCancel(ctx), l.pg.URL(), "DROP DATABASE "+name+" WITH (FORCE)")
 	})
 	location := l.pg.URL()
-	if delayed {
+	if l.delay != nil {
 		location = l.pg.URLAt(l.delay.Addr().String())
 	}
 	u, err := url.Parse(location)
@@ -142,12 +140,11 @@ type target struct {
 	brokers     []*broker.Process // the first has the addresses above
 	config      broker.Config     // of each broker, apart from its directory
 	login       *login.Config     // nil for open listeners
-	carriesAcks bool              // its pops accept acks
 }
 
 // startBroker runs a Queen binary on a new database.
-func (l *lab) startBroker(ctx context.Context, binary string, delayed bool, args ...string) (t target, err error) {
-	t.database, err = l.newDatabase(ctx, delayed)
+func (l *lab) startBroker(ctx context.Context, binary string, args ...string) (t target, err error) {
+	t.database, err = l.newDatabase(ctx)
 	if err != nil {
 		return t, err
 	}
@@ -156,24 +153,7 @@ func (l *lab) startBroker(ctx context.Context, binary string, delayed bool, args
 		return t, err
 	}
 	t.kafka, t.http = t.brokers[0].Kafka, t.brokers[0].HTTP
-	t.carriesAcks = true
-	if binary == l.base {
-		t.carriesAcks, err = carriesAcks(ctx, t.http)
-	}
-	return t, err
-}
-
-// carriesAcks asks a broker of any version whether a pop may have acks in its body.
-func carriesAcks(ctx context.Context, addr string) (bool, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+addr+"/api/v1/pop/queue/probe", strings.NewReader(`{"acknowledgments":[]}`))
-	if err != nil {
-		return false, err
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return false, err
-	}
-	return resp.StatusCode == http.StatusOK, resp.Body.Close()
+	return t, nil
 }
 
 func (l *lab) startKafka(ctx context.Context) (t target, err error) {

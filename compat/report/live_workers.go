@@ -23,50 +23,43 @@ import (
 
 const (
 	liveClients = 32
-	// liveLead is how many requests the producers of a paced load may be ahead of the workers.
+	// liveLead is how many requests the producers may be ahead of the workers. No backlog grows, so each job costs one push.
 	liveLead = 256
 )
 
-// liveWorkers is a load of 32 producers beside 32 workers. By default they handle single jobs in one queue, and
-// each pop carries the previous acks.
+// liveWorkers is a load of 32 producers beside 32 workers. By default they handle single jobs, and each pop carries
+// the previous acks.
 type liveWorkers struct {
-	partitions    int // 0 gives each job its own
-	batch, queues int
-	ordered       bool
-	order         string        // replaces ordered; releases up to 0.4.0 refuse it
-	duration      time.Duration // of a job
-	separateAcks  bool
-	paced         bool // no backlog grows, so that each job costs one push
+	order        string
+	partitions   int // 0 gives each job its own
+	batch        int
+	separateAcks bool
 }
 
-func (o liveWorkers) load(l *lab, t target) bench.Side {
-	o.batch, o.queues = max(o.batch, 1), max(o.queues, 1)
-	return &liveWork{liveWorkers: o, target: t, prefix: l.name(), backlog: make([]atomic.Int64, o.queues)}
+func (o liveWorkers) load(l *lab, t target) bench.Side { return o.side(l, t) }
+
+func (o liveWorkers) side(l *lab, t target) *liveWork {
+	o.batch = max(o.batch, 1)
+	return &liveWork{liveWorkers: o, target: t, queue: l.name()}
 }
 
 // liveWork is the side of liveWorkers. A job counts once its completion is committed.
 type liveWork struct {
 	liveWorkers
-	target    target
-	prefix    string
-	backlog   []atomic.Int64 // by queue
-	transport http.Transport
-	broker    *client.Client
+	target          target
+	queue           string
+	pushed, backlog atomic.Int64 // jobs
+	transport       http.Transport
+	broker          *client.Client
 }
 
 func (w *liveWork) Name() string { return fmt.Sprintf("workers beside producers, %+v", w.liveWorkers) }
 
 func (*liveWork) Clients() int { return liveClients }
 
-func (w *liveWork) queue(n int) string { return fmt.Sprint(w.prefix, "-", n) }
-
 func (w *liveWork) Prepare(context.Context) (err error) {
-	w.transport.MaxIdleConnsPerHost, w.transport.TLSClientConfig = 2*liveClients, w.target.login.TLSConfig()
-	cfg := client.Config{URL: "http://" + w.target.http, Transport: w.target.inTurn(&w.transport)}
-	if l := w.target.login; l != nil {
-		cfg.TLS, cfg.User, cfg.Password = l.TLS, l.User, l.Password
-	}
-	w.broker, err = client.New(cfg)
+	w.transport.MaxIdleConnsPerHost = 2 * liveClients
+	w.broker, err = client.New(client.Config{URL: "http://" + w.target.http, Transport: w.target.inTurn(&w.transport)})
 	return err
 }
 
@@ -83,17 +76,17 @@ func (w *liveWork) Round(ctx context.Context, t bench.Times, m *bench.Meter) err
 	end, errs := m.Begin(time.Now(), t), make([]error, 2*liveClients)
 	var clients sync.WaitGroup
 	for i := range liveClients {
-		clients.Go(func() { errs[2*i] = w.produce(ctx, i%w.queues, end) })
-		clients.Go(func() { errs[2*i+1] = w.work(ctx, i%w.queues, m.Shard(i), end) })
+		clients.Go(func() { errs[2*i] = w.produce(ctx, end) })
+		clients.Go(func() { errs[2*i+1] = w.work(ctx, m.Shard(i), end) })
 	}
 	clients.Wait()
 	return errors.Join(errs...)
 }
 
-func (w *liveWork) produce(ctx context.Context, queue int, end time.Time) error {
+func (w *liveWork) produce(ctx context.Context, end time.Time) error {
 	items, value := make([][]byte, w.batch), strings.Repeat("x", jobBytes-2)
 	for time.Now().Before(end) {
-		if w.paced && w.backlog[queue].Load() >= int64(liveLead*w.batch/w.queues) {
+		if w.backlog.Load() >= int64(liveLead*w.batch) {
 			time.Sleep(10 * time.Millisecond)
 			continue
 		}
@@ -102,22 +95,19 @@ func (w *liveWork) produce(ctx context.Context, queue int, end time.Time) error 
 			partition %= w.partitions
 		}
 		for i := range items {
-			items[i] = fmt.Appendf(items[i][:0], `{"queue":"%s","partition":"p%d","transactionId":"%s","payload":"%s"}`, w.queue(queue), partition, uuid.New(), value)
+			items[i] = fmt.Appendf(items[i][:0], `{"queue":"%s","partition":"p%d","transactionId":"%s","payload":"%s"}`, w.queue, partition, uuid.New(), value)
 		}
 		if _, err := w.broker.Push(ctx, items...); err != nil {
 			return err
 		}
-		w.backlog[queue].Add(int64(w.batch))
+		w.pushed.Add(int64(w.batch))
+		w.backlog.Add(int64(w.batch))
 	}
 	return nil
 }
 
-func (w *liveWork) work(ctx context.Context, queue int, shard *bench.Shard, end time.Time) error {
-	query := url.Values{"ordered": {strconv.FormatBool(w.ordered)}, "batch": {strconv.Itoa(w.batch)}, "wait": {"true"}, "timeout": {"100"}}
-	if w.order != "" {
-		query.Del("ordered")
-		query.Set("order", w.order)
-	}
+func (w *liveWork) work(ctx context.Context, shard *bench.Shard, end time.Time) error {
+	query := url.Values{"order": {w.order}, "batch": {strconv.Itoa(w.batch)}, "wait": {"true"}, "timeout": {"100"}}
 	var acks []api.Ack
 	for asked := time.Now(); asked.Before(end) || len(acks) > 0; asked = time.Now() {
 		var batch api.Batch
@@ -125,16 +115,15 @@ func (w *liveWork) work(ctx context.Context, queue int, shard *bench.Shard, end 
 		if len(acks) > 0 && (w.separateAcks || !asked.Before(end)) {
 			batch.Acknowledgments, err = w.broker.Ack(ctx, acks...)
 		} else {
-			batch, err = w.broker.AckAndPop(ctx, w.queue(queue), "", query, acks...)
+			batch, err = w.broker.AckAndPop(ctx, w.queue, "", query, acks...)
 		}
 		if err := cmp.Or(err, refusedAck(batch.Acknowledgments)); err != nil {
 			return err
 		}
 		shard.Answered(asked, time.Now(), len(acks), len(acks)*jobBytes)
-		w.backlog[queue].Add(-int64(len(batch.Messages)))
+		w.backlog.Add(-int64(len(batch.Messages)))
 		acks = acks[:0]
 		for i := range batch.Messages {
-			time.Sleep(w.duration)
 			acks = append(acks, batch.Messages[i].Ack("completed"))
 		}
 	}

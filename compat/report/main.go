@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime/debug"
+	"strings"
 	"syscall"
 	"time"
 
@@ -20,7 +21,8 @@ import (
 
 type options struct {
 	root, queen, base string
-	tables, rows      *regexp.Regexp
+	tables            []table
+	rows              *regexp.Regexp
 	rounds            int
 	snapshotJobs      int64
 	duration, warmUp  time.Duration
@@ -35,6 +37,14 @@ const shortRound = 3 * time.Second
 func (o options) round(usual time.Duration) time.Duration {
 	if o.short {
 		return shortRound
+	}
+	return usual
+}
+
+// size returns the size of a load that does not run for a fixed time.
+func (o options) size(usual int) int {
+	if o.short {
+		return usual / 100
 	}
 	return usual
 }
@@ -57,19 +67,19 @@ func parseOptions(args []string) (o options, err error) {
 	flags := flag.NewFlagSet("report", flag.ContinueOnError)
 	flags.StringVar(&o.root, "root", ".", "the repository, with bin/queen built")
 	flags.StringVar(&o.base, "base", "", "compare each load with this other queen `binary` instead of its peer")
-	tables := flags.String("tables", "", "measure only the tables whose name matches this `regexp`")
+	names := flags.String("tables", "", "measure only these tables, with commas between their `names`: "+tableNames())
 	rows := flags.String("rows", "", "measure only the rows whose load matches this `regexp`")
 	flags.IntVar(&o.rounds, "rounds", 5, "pairs of rounds per figure")
-	flags.DurationVar(&o.duration, "duration", time.Second, "measured time of a round, except in the tables jobs, sqljobs, snapshot, java, distant, workers, complete and application")
+	flags.DurationVar(&o.duration, "duration", time.Second, "measured time of a round, in the tables that have no length of their own")
 	flags.Int64Var(&o.snapshotJobs, "snapshot-jobs", 100_000, "jobs that run beside the snapshot before it is measured")
 	flags.DurationVar(&o.warmUp, "warm-up", 15*time.Second, "load on Kafka before its first comparison of each kind")
-	flags.BoolVar(&o.short, "short", false, "shorten the rounds of the tables jobs, sqljobs, java and distant to "+shortRound.String())
-	flags.BoolVar(&o.write, "write", false, "also write the tables and the chart to docs")
+	flags.BoolVar(&o.short, "short", false, "for a first look, shorten the tables jobs, sqljobs, java, distant, ids, limits and sizing")
+	flags.BoolVar(&o.write, "write", false, "also write the tables to compat/report/RESULTS.md")
 	if err := flags.Parse(args); err != nil {
 		return o, err
 	}
 	var errs [5]error
-	o.tables, errs[0] = regexp.Compile(*tables)
+	o.tables, errs[0] = selectTables(*names)
 	o.rows, errs[1] = regexp.Compile(*rows)
 	o.root, errs[2] = filepath.Abs(o.root)
 	o.queen = filepath.Join(o.root, "bin", "queen")
@@ -93,7 +103,10 @@ func parseOptions(args []string) (o options, err error) {
 // run measures and prints the selected tables. A figure that fails does not stop the others, but
 // its table is not written.
 func run(ctx context.Context, o options) (err error) {
-	l, err := startLab(ctx, o, addedRoundTrip)
+	if err := o.installTools(ctx); err != nil {
+		return err
+	}
+	l, err := startLab(ctx, o, 0)
 	defer func() { err = errors.Join(err, l.close()) }()
 	if err != nil {
 		return err
@@ -105,13 +118,9 @@ func run(ctx context.Context, o options) (err error) {
 	fmt.Fprintln(os.Stdout, l.caption(table{}, conditions))
 	var failures error
 	measured := 0
-	for _, t := range tables() {
-		if !o.tables.MatchString(t.name) || ctx.Err() != nil {
-			continue
-		}
-		if _, err := os.Stat(filepath.Join(o.root, t.needs)); err != nil {
-			slog.Warn("skipping an optional table; make bench NAME=list says how to build its peer", "table", t.name, "missing", t.needs)
-			continue
+	for _, t := range o.tables {
+		if ctx.Err() != nil {
+			break
 		}
 		rows, figures, err := l.measure(ctx, t)
 		failures = errors.Join(failures, err)
@@ -122,20 +131,30 @@ func run(ctx context.Context, o options) (err error) {
 		text := formatTable(t, rows, figures)
 		fmt.Fprintf(os.Stdout, "%s:\n\n%s\n", t.name, text)
 		if o.write && err == nil {
-			failures = errors.Join(failures, writeTable(o.root, t, text+"\n"+l.caption(t, conditions), rows))
+			failures = errors.Join(failures, writeTable(o.root, t.name, text+"\n"+l.caption(t, conditions)))
 		}
 	}
 	if measured == 0 && failures == nil {
-		return errors.New("-tables and -rows select nothing; the names are in tables.go")
+		return errors.New("-rows or -base leaves nothing to measure in these tables")
 	}
 	return errors.Join(failures, ctx.Err())
+}
+
+// installTools installs the programs that the selected tables need.
+func (o options) installTools(ctx context.Context) error {
+	tools := []string{"postgresql"}
+	for _, t := range o.tables {
+		tools = append(tools, strings.Fields(t.tools)...)
+	}
+	cmd := exec.CommandContext(ctx, filepath.Join(o.root, ".ci", "need"), tools...)
+	cmd.Dir, cmd.Stdout, cmd.Stderr = o.root, os.Stderr, os.Stderr
+	return cmd.Run()
 }
 
 // row is a comparison with its results.
 type row struct {
 	comparison
-	result  result
-	delayed *result // with the longer round trip, if the table has that column
+	result result
 }
 
 func (l *lab) measure(ctx context.Context, t table) (rows []row, figures []figure, failures error) {
@@ -150,18 +169,12 @@ func (l *lab) measure(ctx context.Context, t table) (rows []row, figures []figur
 			c = l.againstBase(c)
 		}
 		slog.Info("measuring", "table", t.name, "load", c.name, "against", c.against.name)
-		r := row{comparison: c}
-		var err error
-		r.result, err = l.compare(ctx, c, false)
-		if err == nil && t.delayed {
-			r.delayed = new(result)
-			*r.delayed, err = l.compare(ctx, c, true)
-		}
+		r, err := l.compare(ctx, c)
 		if err != nil {
 			failures = errors.Join(failures, fmt.Errorf("%s, against %s: %w", c.name, c.against.name, err))
 			continue
 		}
-		rows = append(rows, r)
+		rows = append(rows, row{c, r})
 	}
 	if t.program != nil && (t.selects || l.base == "" && l.rows.String() == "") {
 		slog.Info("measuring", "table", t.name)

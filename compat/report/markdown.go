@@ -44,11 +44,7 @@ func (l *lab) caption(t table, c conditions) string {
 // formatTable returns a table's Markdown.
 func formatTable(t table, rows []row, figures []figure) string {
 	var b strings.Builder
-	if len(rows) > 0 && t.delayed {
-		b.WriteString("| Load | Queen | Against | Ratio | With 1 ms more | Peak RSS |\n|---|---:|---|---:|---:|---:|\n")
-	} else if len(rows) > 0 && rows[0].cpu {
-		b.WriteString("| Load | Queen | Against | Ratio | PostgreSQL's CPU, ratio | Brokers' CPU, ratio |\n|---|---:|---|---:|---:|---:|\n")
-	} else if len(rows) > 0 {
+	if len(rows) > 0 {
 		b.WriteString("| Load | Queen | Against | Ratio | Peak RSS |\n|---|---:|---|---:|---:|\n")
 	}
 	for _, r := range rows {
@@ -56,23 +52,11 @@ func formatTable(t table, rows []row, figures []figure) string {
 		queen, other := r.result.A.Median, r.result.B.Median
 		other.RecordsPerSecond = queen.RecordsPerSecond * other.BytesPerSecond / queen.BytesPerSecond
 		for _, m := range measuresOf(r.comparison) {
-			cells := []string{r.name + m.suffix, m.value(queen), r.against.name + ": " + m.value(other), m.format(&r.result)}
-			if r.delayed != nil {
-				cells = append(cells, m.format(r.delayed))
-			}
-			if r.cpu {
-				own, other, rounds := r.result.cpu[0], r.result.cpu[1], len(r.result.A.Rounds)
-				cells = append(cells, cpuCell(own.database, other.database, rounds, r.records), cpuCell(own.brokers, other.brokers, rounds, r.records))
-			} else {
-				cells = append(cells, fmt.Sprintf("%d MB", r.result.peakRSS/1e6))
-			}
-			fmt.Fprintf(&b, "| %s |\n", strings.Join(cells, " | "))
+			fmt.Fprintf(&b, "| %s | %s | %s: %s | %s | %d MB |\n",
+				r.name+m.suffix, m.value(queen), r.against.name, m.value(other), m.format(&r.result), r.result.peakRSS/1e6)
 		}
 	}
 	if len(figures) > 0 {
-		if len(rows) > 0 {
-			b.WriteString("\n")
-		}
 		columns := t.columns
 		if columns == nil {
 			columns = []string{"Result"}
@@ -134,21 +118,18 @@ func rounded(rate float64) string {
 	return text
 }
 
-// writeTable puts a table into the page, and writes the chart if it shows any row.
-func writeTable(root string, t table, text string, rows []row) error {
+// writeTable puts a table into the page.
+func writeTable(root, name, text string) error {
 	path := filepath.Join(root, "compat", "report", "RESULTS.md")
 	old, err := os.ReadFile(path)
 	if err != nil {
 		return err
 	}
-	page, err := replaceGenerated(string(old), t.name, text)
-	if err == nil {
-		err = os.WriteFile(path, []byte(page), 0o644)
+	page, err := replaceGenerated(string(old), name, text)
+	if err != nil {
+		return err
 	}
-	if svg := chart(rows); err == nil && svg != "" {
-		err = os.WriteFile(filepath.Join(root, "compat", "report", "performance.svg"), []byte(svg), 0o644)
-	}
-	return err
+	return os.WriteFile(path, []byte(page), 0o644)
 }
 
 // replaceGenerated replaces the text between the markers of a name.

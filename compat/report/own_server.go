@@ -17,22 +17,18 @@ type ownServer struct {
 	pids       []int     // of the brokers
 }
 
-// startOwnServer starts PostgreSQL, and on it the brokers of a Queen binary unless that is empty.
-func (l *lab) startOwnServer(ctx context.Context, binary string, threeBrokers bool, roundTrip time.Duration) (s ownServer, err error) {
-	own, err := startLab(ctx, options{}, roundTrip)
+// startOwnServer starts PostgreSQL, and on it n brokers of a Queen binary, or at least one. Without a binary it starts none.
+func (l *lab) startOwnServer(ctx context.Context, binary string, n int, roundTrip time.Duration, flags ...string) (s ownServer, err error) {
+	own, err := startLab(ctx, options{queen: binary}, roundTrip)
 	l.onClose(own.close)
 	if err != nil {
 		return s, err
 	}
-	start := func(ctx context.Context, l *lab) (target, error) { return l.startBroker(ctx, binary, roundTrip > 0) }
-	switch {
-	case binary == "":
-		s.database, err = own.newDatabase(ctx, roundTrip > 0)
-	case threeBrokers:
-		s.target, err = threeOf(start)(ctx, own)
-	default:
-		s.target, err = start(ctx, own)
+	start := brokers(n, withFlags(flags...))
+	if binary == "" {
+		start = emptyDatabase
 	}
+	s.target, err = start(ctx, own)
 	if err != nil {
 		return s, err
 	}

@@ -32,6 +32,15 @@ func TestThePageHasAPlaceForEachTableAndNoOther(t *testing.T) {
 	}
 }
 
+func TestTablesAreSelectedByTheirWholeNames(t *testing.T) {
+	if got, err := selectTables("sink,jobs"); err != nil || len(got) != 2 || got[0].name != "sink" || got[1].name != "jobs" {
+		t.Errorf("got %v, %v", got, err)
+	}
+	if _, err := selectTables("jobs,sin"); err == nil || !strings.Contains(err.Error(), "sqljobs") {
+		t.Errorf("got %v, want an error that lists the tables", err)
+	}
+}
+
 func TestATableIsWrittenBetweenItsMarkers(t *testing.T) {
 	root := t.TempDir()
 	path := filepath.Join(root, "compat", "report", "RESULTS.md")
@@ -48,8 +57,8 @@ func TestATableIsWrittenBetweenItsMarkers(t *testing.T) {
 		Ratio: &bench.Ratio{Throughput: 0.5, ThroughputSpread: bench.Spread{Min: 0.25, Max: 2}},
 	}}
 	small := table{name: "small"}
-	rows := []row{{comparison: comparison{name: "a < b", against: riverPeer, records: 10, chart: true}, result: measured}}
-	if err := writeTable(root, small, formatTable(small, rows, nil), rows); err != nil {
+	rows := []row{{comparison: comparison{name: "Push", against: riverPeer, records: 10}, result: measured}}
+	if err := writeTable(root, small.name, formatTable(small, rows, nil)); err != nil {
 		t.Fatal(err)
 	}
 	got, _ := os.ReadFile(path)
@@ -57,16 +66,12 @@ func TestATableIsWrittenBetweenItsMarkers(t *testing.T) {
 <!-- generated: small -->
 | Load | Queen | Against | Ratio | Peak RSS |
 |---|---:|---|---:|---:|
-| a < b | 1,200,000/s | River: 2,400,000/s | 0.50 (0.25–2.00), 1 stalled | 70 MB |
+| Push | 1,200,000/s | River: 2,400,000/s | 0.50 (0.25–2.00), 1 stalled | 70 MB |
 <!-- /generated -->
 `; string(got) != want {
 		t.Errorf("the page is\n%s\nwant\n%s", got, want)
 	}
-	// Half is one doubling to the left of the axis.
-	if svg, _ := os.ReadFile(filepath.Join(root, "compat", "report", "performance.svg")); !strings.Contains(string(svg), `a &lt; b (River)</text><rect x="620" y="60" width="50"`) {
-		t.Errorf("the chart is\n%s", svg)
-	}
-	if err := writeTable(root, table{name: "other"}, "", nil); err == nil {
+	if err := writeTable(root, "other", ""); err == nil {
 		t.Error("a table without markers was accepted")
 	}
 }

@@ -31,7 +31,7 @@ func startSecured(ctx context.Context, l *lab) (t target, err error) {
 	if err := os.WriteFile(passwordFile, []byte(password), 0o600); err != nil {
 		return t, err
 	}
-	t, err = l.startBroker(ctx, l.queen, false, "--kafka-addr=sasl_ssl://127.0.0.1:0", "--http-addr=https://127.0.0.1:0",
+	t, err = l.startBroker(ctx, l.queen, "--kafka-addr=sasl_ssl://127.0.0.1:0", "--http-addr=https://127.0.0.1:0",
 		"--tls-cert", cert, "--tls-key", key, "--admin-password-file", passwordFile)
 	if err != nil {
 		return t, err

@@ -27,12 +27,12 @@ const ordersTable = `(id bigint PRIMARY KEY, customer uuid NOT NULL, total numer
 func sinks() (all []comparison) {
 	plain, consumer := peer{name: "`COPY`"}, peer{name: "franz-go"}
 	small := orderTopic{records: 500_000, partitions: 6, noteBytes: 20}
-	one, large, upserts := small, orderTopic{records: 10_000, partitions: 6, noteBytes: 10_000}, small
+	one, upserts := small, small
 	one.partitions, upserts.keys = 1, 50_000
 	for _, b := range []struct {
 		name string
 		orderTopic
-	}{{"Append, 150 B, six partitions", small}, {"One partition", one}, {"10 KB", large}, {"Upsert of 50,000 keys", upserts}} {
+	}{{"Append, 150 B, six partitions", small}, {"One partition", one}, {"Upsert of 50,000 keys", upserts}} {
 		c := comparison{name: b.name, load: b.load((*copier).sink), start: withFlags("--kafka-group-initial-delay=0s")}
 		if b.keys == 0 {
 			c.against, c.other = plain, b.load((*copier).copy)

@@ -27,8 +27,6 @@ func longTransaction(ctx context.Context, l *lab) (figures []figure, _ error) {
 	for _, load := range []*jobSide{
 		{name: "Job queue, 1 % waiting for a retry", system: queenJobs{}.start, binary: l.queen, failEvery: 100},
 		{name: "Ordered group, one partition", system: queenJobs{order: "partition"}.start, binary: l.queen},
-		{name: "Job queue, pushed from SQL", system: queenJobs{fromSQL: true}.start, binary: l.queen},
-		{name: "Kafka offset commits, one partition", system: offsetCommits, binary: l.queen},
 		{name: "River, 1 % waiting for a retry", system: riverJobs{cooldown: time.Millisecond, workers: waitingWorkers}.start, failEvery: 100},
 	} {
 		if !l.rows.MatchString(load.name) {

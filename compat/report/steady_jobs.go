@@ -18,37 +18,20 @@ const (
 	jobPushesMax = 64
 )
 
-// ordinaryJobs measures single jobs that arrive at fixed rates, while the workers wait.
-func ordinaryJobs(ctx context.Context, l *lab) (figures []figure, _ error) {
-	for _, rate := range []int{10, 100, 500} {
-		name := func(side string) string { return fmt.Sprintf("%d/s: %s", rate, side) }
-		queen := func(side string, jobs queenJobs, threeBrokers bool) *jobSide {
-			return &jobSide{name: name(side), system: jobs.start, binary: l.queen, threeBrokers: threeBrokers}
-		}
-		sides := []*jobSide{
-			{name: name("River, cooldown of 1 ms"), system: riverJobs{cooldown: time.Millisecond, workers: waitingWorkers}.start},
-			{name: name("River, defaults"), system: riverJobs{workers: riverWorkers}.start},
-			queen("Queen, carried acks", queenJobs{}, false),
-			queen("Queen, separate acks", queenJobs{separateAcks: true}, false),
-			queen("Queen, Go worker", queenJobs{goWorker: true}, false),
-		}
-		if rate == 100 {
-			sides = append(sides, queen("Queen, `order=key`", queenJobs{order: "key"}, false),
-				queen("Queen, ordered group", queenJobs{order: "partition"}, false), queen("Queen, three brokers", queenJobs{}, true))
-		}
-		measured, err := l.jobFigures(ctx, sides, rate)
-		figures = append(figures, measured...)
-		if err != nil {
-			return figures, err
-		}
-	}
-	return figures, nil
+// ordinaryJobs measures single jobs that arrive at a fixed rate, while the workers wait.
+func ordinaryJobs(ctx context.Context, l *lab) ([]figure, error) {
+	return l.jobFigures(ctx, []*jobSide{
+		{name: "100/s: River, cooldown of 1 ms", system: riverJobs{cooldown: time.Millisecond, workers: waitingWorkers}.start},
+		{name: "100/s: River, defaults", system: riverJobs{workers: riverWorkers}.start},
+		{name: "100/s: Queen, carried acks", system: queenJobs{}.start, binary: l.queen},
+		{name: "100/s: Queen, Go worker", system: queenJobs{goWorker: true}.start, binary: l.queen},
+	}, 100)
 }
 
 // jobsFromSQL measures jobs that an application adds in its own transactions.
 func jobsFromSQL(ctx context.Context, l *lab) (figures []figure, _ error) {
 	river := riverJobs{cooldown: time.Millisecond, workers: waitingWorkers, inTransaction: true}
-	queen := queenJobs{goWorker: true, fromSQL: true, inTransaction: true}
+	queen := queenJobs{goWorker: true, fromSQL: true}
 	for _, rate := range []int{1, 100} {
 		measured, err := l.jobFigures(ctx, []*jobSide{
 			{name: fmt.Sprintf("%d/s: River, cooldown of 1 ms", rate), system: river.start},
@@ -84,7 +67,7 @@ func (l *lab) jobGroups(sides []*jobSide) (groups [][]*jobSide) {
 	}
 	for _, s := range sides {
 		if s.binary != "" {
-			groups = append(groups, []*jobSide{{name: "The base", system: s.system, binary: l.base, threeBrokers: s.threeBrokers}, s})
+			groups = append(groups, []*jobSide{{name: "The base", system: s.system, binary: l.base}, s})
 		}
 	}
 	return groups

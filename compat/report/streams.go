@@ -60,21 +60,13 @@ func consume(s stream, megabytes int64) load {
 	}
 }
 
-func shareConsume(members, partitions int) load {
-	return func(l *lab, t target) bench.Side {
-		s := stream{kind: bench.Random, size: 256, partitions: partitions}
-		return &bench.Share{Kafka: s.side(l, t, 4, linger), Members: members, Backlog: 300_000, Take: 100}
-	}
+func shareConsume(l *lab, t target) bench.Side {
+	s := stream{kind: bench.Random, size: 256, partitions: 1}
+	return &bench.Share{Kafka: s.side(l, t, 4, linger), Members: 8, Backlog: 300_000, Take: 100}
 }
 
 func endToEnd(s stream) load {
 	return func(l *lab, t target) bench.Side { return &bench.E2E{Kafka: s.side(l, t, 1, 0), Rate: 5000} }
-}
-
-func syncProduce(clients, records, partitions int) load {
-	return func(l *lab, t target) bench.Side {
-		return &bench.SyncProduce{Kafka: stream{kind: bench.Random, size: jobBytes, partitions: partitions}.side(l, t, clients, 0), Records: records}
-	}
 }
 
 func commits(groups int) load {
@@ -85,9 +77,7 @@ func commits(groups int) load {
 
 const txnRecords = 10
 
-func transactions(producers, partitions int, visibility bool) load {
-	return func(l *lab, t target) bench.Side {
-		s := stream{kind: bench.Random, size: 1024, partitions: partitions}
-		return &bench.Txn{Kafka: s.side(l, t, producers, linger), Records: txnRecords, Visibility: visibility}
-	}
+func transactions(l *lab, t target) bench.Side {
+	s := stream{kind: bench.Random, size: 1024, partitions: 10}
+	return &bench.Txn{Kafka: s.side(l, t, 8, linger), Records: txnRecords}
 }

@@ -6,7 +6,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
@@ -20,7 +19,6 @@ const (
 	nodeBacklog          = 500_000
 	procrastinateBacklog = 30_000
 	graphileBacklog      = 600_000
-	pgBossBacklog        = 300_000
 )
 
 // script returns a command that runs a file of the directory workers. All sides of a language share its interpreter and packages.
@@ -39,80 +37,28 @@ func (l *lab) script(ctx context.Context, name string, args ...string) (*exec.Cm
 	return cmd, err
 }
 
-// queenScript is a Python or Node worker on job queues like that of queenEffects.
+// queenScript is a Python or Node worker on the job queue of a queenEffects.
 type queenScript struct {
-	backlog    int64
-	script     string
-	args       []string
-	idle, busy int // its queues without jobs, which it lists first, and with; busy is 1 by default
-
-	lab    *lab
-	target target
-	queues []*queenEffects
+	queenEffects
+	script string
 }
 
-func queenWorker(backlog int64, script string, args ...string) load {
-	return queenScript{backlog: backlog, script: script, args: args}.load
-}
-
-func (q queenScript) load(l *lab, t target) bench.Side {
-	q.lab, q.target = l, t
-	return &workerProcess{workerSystem: &q, name: q.script, database: t.database, backlog: q.backlog}
-}
-
-func (q *queenScript) open(ctx context.Context, pool *pgxpool.Pool) error {
-	for range q.idle + max(q.busy, 1) {
-		queue := &queenEffects{lab: q.lab, target: q.target}
-		if err := queue.open(ctx, pool); err != nil {
-			return err
-		}
-		q.queues = append(q.queues, queue)
+func queenWorker(backlog int64, script string) load {
+	return func(l *lab, t target) bench.Side {
+		return &workerProcess{workerSystem: &queenScript{queenEffects{lab: l, target: t}, script}, name: script, database: t.database, backlog: backlog}
 	}
-	return nil
-}
-
-// add spreads the jobs evenly over the busy queues.
-func (q *queenScript) add(ctx context.Context, first, last int64) error {
-	busy := q.queues[q.idle:]
-	for i, queue := range busy {
-		share := (last - first + 1) / int64(len(busy)-i)
-		if err := queue.add(ctx, first, first+share-1); err != nil {
-			return err
-		}
-		first += share
-	}
-	return nil
-}
-
-func (q *queenScript) unfinished(ctx context.Context) (sum int64, _ error) {
-	for _, queue := range q.queues[q.idle:] {
-		n, err := queue.unfinished(ctx)
-		if err != nil {
-			return 0, err
-		}
-		sum += n
-	}
-	return sum, nil
 }
 
 func (q *queenScript) worker(ctx context.Context) (*exec.Cmd, error) {
-	var names []string
-	for _, queue := range q.queues {
-		names = append(names, queue.queue.name)
-	}
-	args := slices.Concat(q.args, []string{strings.Join(names, ","), effectGroup})
-	for _, p := range q.target.brokers {
-		args = append(args, "http://"+p.HTTP)
-	}
-	return q.lab.script(ctx, q.script, args...)
+	return q.lab.script(ctx, q.script, q.queue.name, effectGroup, q.queue.url)
 }
 
 // jobLibrary is a peer that keeps its jobs in PostgreSQL. Its script has its settings.
 type jobLibrary struct {
-	name, script, mode string
-	backlog            int64
-	addSQL             string // inserts the jobs $1 to $2
-	unfinishedSQL      string
+	name, script  string
+	backlog       int64
+	addSQL        string // inserts the jobs $1 to $2
+	unfinishedSQL string
 
 	lab      *lab
 	database string
@@ -122,9 +68,9 @@ type jobLibrary struct {
 // libraryPayload is the JSON of job n, which has jobBytes.
 const libraryPayload = `jsonb_build_object('text', rpad(n::text, 88))`
 
-func procrastinate(mode string) jobLibrary {
+func procrastinate() jobLibrary {
 	return jobLibrary{
-		name: "Procrastinate", script: "run_procrastinate.py", mode: mode, backlog: procrastinateBacklog,
+		name: "Procrastinate", script: "run_procrastinate.py", backlog: procrastinateBacklog,
 		addSQL: `INSERT INTO procrastinate_jobs (queue_name, task_name, args)
 			SELECT 'default', 'empty', ` + libraryPayload + ` FROM generate_series($1::bigint, $2) n`,
 		unfinishedSQL: "SELECT count(*) FROM procrastinate_jobs WHERE status <> 'succeeded'",
@@ -133,19 +79,10 @@ func procrastinate(mode string) jobLibrary {
 
 func graphileWorker() jobLibrary {
 	return jobLibrary{
-		name: "Graphile Worker", script: "run_graphile.cjs", mode: "work", backlog: graphileBacklog,
+		name: "Graphile Worker", script: "run_graphile.cjs", backlog: graphileBacklog,
 		addSQL: `SELECT count(*) FROM graphile_worker.add_jobs(ARRAY(
 			SELECT ('empty', ` + libraryPayload + `, NULL, NULL, NULL, NULL, NULL, NULL)::graphile_worker.job_spec FROM generate_series($1::bigint, $2) n))`,
 		unfinishedSQL: "SELECT count(*) FROM graphile_worker._private_jobs", // it deletes a job to complete it
-	}
-}
-
-func pgBoss() jobLibrary {
-	return jobLibrary{
-		name: "pg-boss", script: "run_pg_boss.cjs", mode: "work", backlog: pgBossBacklog,
-		addSQL: `INSERT INTO pgboss.job (name, policy, data)
-			SELECT 'empty', 'standard', ` + libraryPayload + ` FROM generate_series($1::bigint, $2) n`,
-		unfinishedSQL: "SELECT count(*) FROM pgboss.job WHERE state < 'completed'",
 	}
 }
 
@@ -174,5 +111,5 @@ func (j *jobLibrary) unfinished(ctx context.Context) (n int64, _ error) {
 }
 
 func (j *jobLibrary) worker(ctx context.Context) (*exec.Cmd, error) {
-	return j.lab.script(ctx, j.script, j.mode, j.database)
+	return j.lab.script(ctx, j.script, "work", j.database)
 }

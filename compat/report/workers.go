@@ -24,21 +24,13 @@ const (
 
 // pythonAndNode compares the workers of queen/client/python and queen/client/node with job libraries of their languages.
 func pythonAndNode() []comparison {
-	one, three := onOwnServer(withFlags()), onOwnServer(threeOf(withFlags()))
-	database := onOwnServer(func(ctx context.Context, l *lab) (target, error) { return riverPeer.start(ctx, l, false) })
-	row := func(name string, start func(context.Context, *lab) (target, error), queen load, other jobLibrary) comparison {
-		against := peer{name: other.name, start: func(ctx context.Context, l *lab, _ bool) (target, error) { return database(ctx, l) }}
-		return comparison{name: name, start: start, load: queen, against: against, other: other.load}
+	row := func(name string, queen load, other jobLibrary) comparison {
+		against := peer{name: other.name, start: onOwnServer(emptyDatabase)}
+		return comparison{name: name, start: onOwnServer(withFlags()), load: queen, against: against, other: other.load}
 	}
-	async, plain := queenWorker(pythonBacklog, "run_queen.py", "async"), queenWorker(pythonBacklog, "run_queen.py", "plain")
-	node := queenWorker(nodeBacklog, "run_queen.mjs")
 	return []comparison{
-		row("Python, async handlers", one, async, procrastinate("async")),
-		row("Python, plain handlers", one, plain, procrastinate("plain")),
-		row("Python, async handlers, three brokers", three, async, procrastinate("async")),
-		row("Node", one, node, graphileWorker()),
-		row("Node", one, node, pgBoss()),
-		row("Node, three brokers", three, node, graphileWorker()),
+		row("Python, async handlers", queenWorker(pythonBacklog, "run_queen.py"), procrastinate()),
+		row("Node", queenWorker(nodeBacklog, "run_queen.mjs"), graphileWorker()),
 	}
 }
 

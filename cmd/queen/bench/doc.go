@@ -15,7 +15,6 @@
 // Workloads:
 //
 //	kafka.go       Kafka produce
-//	sync_produce.go  Kafka produce, one request at a time
 //	commit.go      Kafka offset commits
 //	consume.go     Kafka consume
 //	e2e.go         Kafka end-to-end latency

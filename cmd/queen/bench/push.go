@@ -34,8 +34,6 @@ type Push struct {
 	// Duplicates is how many of a batch's messages repeat an id that was
 	// acknowledged before; at most half of Batch. Each must get the status duplicate.
 	Duplicates int
-	// Scatter sends each message of a request to another partition.
-	Scatter bool
 	// Fill is how many ids are stored before the first round.
 	Fill int64
 	// Label says in the report what is particular about this side.
@@ -199,9 +197,6 @@ func (p *Push) appendBatch(b, value []byte, client int) (body []byte, repeated i
 		}
 		p.Payload.Fill(value, id)
 		b = p.appendItem(b, k, partition, id, value)
-		if p.Scatter {
-			partition = (partition + 1) % p.Partitions
-		}
 	}
 	return append(b, "]}"...), repeated
 }

@@ -144,3 +144,16 @@ func txnTable(records int) table {
 	t.both = []column{rate, recordsColumn, p50Column, p99Column}
 	return t
 }
+
+// produceRoundRobin sends n records to the partitions in turn and waits for their acknowledgements.
+func (k *Kafka) produceRoundRobin(ctx context.Context, client, n int) error {
+	p := k.producers[client]
+	for i := 0; i < n && p.failed.Load() == nil; i++ {
+		s := p.spare.Get().(*sent)
+		s.record = kgo.Record{Value: s.record.Value, Partition: int32(p.next % uint64(k.Partitions))}
+		k.Payload.Fill(s.record.Value, idOf(client, p.next))
+		p.next++
+		p.client.Produce(ctx, &s.record, func(_ *kgo.Record, err error) { p.complete(s, err) })
+	}
+	return p.flush(ctx)
+}

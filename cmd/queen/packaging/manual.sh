@@ -8,7 +8,7 @@ dir=$1
 
 linked="$(grep -oh '](\.\./[^)#]*' docs/*.md | cut -c6-)
 $(grep -oh '](\.\./\.\./[^)#]*' docs/contributing/*.md | cut -c9-)
-cmd/queen/packaging/cluster compat/report/performance.svg"
+cmd/queen/packaging/cluster"
 # shellcheck disable=SC2086 # linked is a list
 files=$(find README.md CHANGELOG.md LICENSE docs $linked -type f | sort -u)
 echo "$files" | while read -r file; do

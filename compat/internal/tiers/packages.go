@@ -20,7 +20,7 @@ var gatePackages = []string{
 	"queen/internal/blackbox/consume", "queen/internal/blackbox/storage", "cmd/queen/internal/sink",
 	// Benchmarks, packaging and the tools of other tests.
 	"cmd/queen/bench", "cmd/queen/internal/benchcmd", "cmd/queen/packaging", "compat/chaos/...", "compat/clientfaults", "compat/clients",
-	"compat/internal/...", "compat/mutants", "compat/perf", "compat/soak", "compat/testkit/...", "store/storetest",
+	"compat/internal/...", "compat/mutants", "compat/soak", "compat/testkit/...", "store/storetest",
 }
 
 // The gate runs the tests of upgradePackage with newestReleaseOnly, so its share runs them again.

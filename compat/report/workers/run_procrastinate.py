@@ -1,4 +1,4 @@
-"""Usage: run_procrastinate.py setup|async|plain DATABASE_URL
+"""Usage: run_procrastinate.py setup|work DATABASE_URL
 
 Creates Procrastinate's schema, or runs empty jobs until SIGTERM.
 """
@@ -6,7 +6,6 @@ Creates Procrastinate's schema, or runs empty jobs until SIGTERM.
 import asyncio
 import logging
 import sys
-from concurrent.futures import ThreadPoolExecutor
 
 import procrastinate
 
@@ -21,20 +20,12 @@ connector = procrastinate.PsycopgConnector(conninfo=database, min_size=CONNECTIO
 app = procrastinate.App(connector=connector)
 
 
-async def handle_async(text):
+@app.task(name="empty")
+async def handle(text):
     pass
-
-
-def handle_plain(text):
-    pass
-
-
-app.task(name="empty")(handle_async if mode == "async" else handle_plain)
 
 
 async def main():
-    # Plain tasks run in the loop's default executor, which would have only six threads on two cores.
-    asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(HANDLERS))
     async with app.open_async():
         if mode == "setup":
             await app.schema_manager.apply_schema_async()

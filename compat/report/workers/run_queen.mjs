@@ -1,8 +1,8 @@
-// Usage: run_queen.mjs QUEUE,... GROUP URL...
+// Usage: run_queen.mjs QUEUE GROUP URL
 // Runs empty jobs until SIGTERM.
 import { Queen } from "../../../queen/client/node/src/index.js";
 
-const [queues, group, ...urls] = process.argv.slice(2);
-const queen = new Queen({ urls });
-for (const queue of queues.split(",")) queen.worker(queue, { group, order: "none" }, async () => {});
+const [queue, group, url] = process.argv.slice(2);
+const queen = new Queen({ urls: [url] });
+queen.worker(queue, { group, order: "none" }, async () => {});
 await queen.run({ concurrency: 32 });

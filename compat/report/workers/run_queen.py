@@ -1,4 +1,4 @@
-"""Usage: run_queen.py async|plain QUEUE,... GROUP URL...
+"""Usage: run_queen.py QUEUE GROUP URL
 
 Runs empty jobs until SIGTERM.
 """
@@ -7,18 +7,13 @@ import sys
 
 from queen_client import Queen
 
-mode, queues, group, *urls = sys.argv[1:]
+queue, group, url = sys.argv[1:]
+queen = Queen([url])
 
 
-async def handle_async(job):
+@queen.worker(queue, group=group, order="none")
+async def handle(job):
     pass
 
 
-def handle_plain(job):
-    pass
-
-
-queen = Queen(urls)
-for queue in queues.split(","):
-    queen.worker(queue, group=group, order="none")(handle_async if mode == "async" else handle_plain)
 queen.run(concurrency=32)

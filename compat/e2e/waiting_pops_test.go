@@ -1,37 +1,24 @@
 //go:build long
 
-package perf
+package e2e
 
 import (
 	"context"
 	"fmt"
 	"net/http"
-	"os"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	"queenmq/compat/broker"
 	"queenmq/compat/internal/harness"
+	"queenmq/compat/testkit/poll"
 )
 
-// TestParkedPollsHoldNothingOfTheDatabase starts many long polls, half on one queue and half on a
-// queue each. While they wait ("parked"), they must hold no database connections. Each must return
-// once its message is pushed. PARKED=1000 runs the full size and also measures CPU use.
-func TestParkedPollsHoldNothingOfTheDatabase(t *testing.T) {
+// Half of the pops wait on one queue, and half on a queue each. Each must return once its message is pushed.
+func TestWaitingPopsHoldNoDatabaseConnection(t *testing.T) {
 	t.Parallel()
-	n, sized := 60, false
-	if s := os.Getenv("PARKED"); s != "" {
-		var err error
-		n, err = strconv.Atoi(s)
-		if err != nil {
-			t.Fatal(err)
-		}
-		sized = true
-	}
+	const n = 60
 	ctx := harness.Within(t, 5*time.Minute)
 	dir := broker.TempDataDir(t)
 	p := harness.Start(t, broker.Config{DataDir: dir})
@@ -75,18 +62,6 @@ func TestParkedPollsHoldNothingOfTheDatabase(t *testing.T) {
 		}()
 	}
 	untilInFlight(ctx, t, p, n+1) // the metrics request counts too
-	if sized {
-		span := 20 * time.Second
-		before, calls := harness.UsedBy(t, p.PID(), dir).All(), statements(ctx, t, db)
-		quiet := time.NewTimer(span)
-		<-quiet.C
-		used := harness.UsedBy(t, p.PID(), dir).All() - before
-		t.Logf("%d parked polls for %s: %s of CPU (broker and its database), %.1f %% of a core; %d transactions a second", n, span,
-			used, 100*used.Seconds()/span.Seconds(), (statements(ctx, t, db)-calls)/int64(span.Seconds()))
-		if used > span/10 {
-			t.Errorf("they cost %.1f %% of a core, want under 10", 100*used.Seconds()/span.Seconds())
-		}
-	}
 	// There are far more waiting polls than the connection pool may have connections.
 	// Their first queries may still be running, and so may background work: heartbeat, catalog,
 	// retention. A poll that held a connection would keep it for its whole wait of ten minutes.
@@ -172,26 +147,19 @@ func untilFewer(ctx context.Context, t *testing.T, p *broker.Process, n int) {
 
 func inFlight(ctx context.Context, t *testing.T, p *broker.Process, enough func(int) bool) {
 	t.Helper()
-	for ctx.Err() == nil {
-		_, text, err := harness.Try(ctx, p, "GET", "/metrics/prometheus", nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for line := range strings.Lines(string(text)) {
-			name, value, _ := strings.Cut(strings.TrimSpace(line), " ")
-			if v, err := strconv.ParseFloat(value, 64); err == nil && strings.Contains(name, "http") && strings.Contains(name, "in_flight") && enough(int(v)) {
-				return
-			}
-		}
-	}
-	t.Fatal("the requests are not as many as they should be")
+	poll.Until(t, "the expected number of requests in flight", func() bool { return enough(int(metric(ctx, t, p, "queen_http_requests_in_flight"))) })
 }
 
-// statements returns the number of transactions that the database has completed.
-func statements(ctx context.Context, t *testing.T, db *pgx.Conn) (n int64) {
+// metric returns the value of a broker's metric that has no labels.
+func metric(ctx context.Context, t *testing.T, p *broker.Process, name string) (value float64) {
 	t.Helper()
-	if err := db.QueryRow(ctx, `SELECT xact_commit + xact_rollback FROM pg_stat_database WHERE datname = current_database()`).Scan(&n); err != nil {
-		t.Fatal(err)
+	_, text, err := harness.Try(ctx, p, "GET", "/metrics/prometheus", nil)
+	if err == nil {
+		_, sample, _ := strings.Cut(string(text), "\n"+name+" ")
+		_, err = fmt.Sscan(sample, &value)
 	}
-	return n
+	if err != nil {
+		t.Fatalf("read the metric %s: %v", name, err)
+	}
+	return value
 }

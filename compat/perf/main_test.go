@@ -1,9 +1,0 @@
-package perf
-
-import (
-	"testing"
-
-	"queenmq/compat/internal/harness"
-)
-
-func TestMain(m *testing.M) { harness.RunTests(m) }
