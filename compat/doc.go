@@ -11,13 +11,11 @@
 //	case.go           Case, T
 //	suite.go          Options, Run, Report
 //	internal/suite/   the cases
-//	login/            TLS settings and credentials of clients
 //
 // The other directories test the queen binary from outside:
 //
 //	e2e/              Queen's guarantees beyond Kafka's
 //	rules/            the same administrative requests through every entry point
-//	perf/             cost and scale
 //	manual/           the examples, tables and links of the README and docs
 //	diff/             responses compared with Apache Kafka's
 //	migrate/          moving from Apache Kafka with queen mirror
