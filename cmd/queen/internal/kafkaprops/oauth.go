@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -17,6 +15,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
+	"golang.org/x/oauth2"
+	"golang.org/x/oauth2/clientcredentials"
 
 	"queenmq/cmd/queen/internal/kafkaread"
 	"queenmq/queen/parse"
@@ -27,7 +27,6 @@ const (
 	endpointKey = "sasl.oauthbearer.token.endpoint.url"
 
 	tokenTimeout      = 10 * time.Second
-	tokenResponseMax  = 1 << 20
 	tokenLifeUnstated = time.Minute
 )
 
@@ -86,21 +85,19 @@ func (p *properties) tokenSource(j *jaas) (func(context.Context) (string, error)
 	if err != nil || endpoint.Scheme != "https" && endpoint.Scheme != "http" || endpoint.Host == "" {
 		return nil, settingError(endpointKey, "must be the https URL of a token endpoint, or file:///PATH for a file that holds a token; or give the token in sasl.oauthbearer.token")
 	}
-	c := &clientCredentials{
-		endpoint: endpoint,
-		id:       cmp.Or(p.get("sasl.oauthbearer.client.credentials.client.id"), p.get("sasl.oauthbearer.client.id"), j.take("clientId", "oauth.client.id")),
-		secret:   cmp.Or(p.get("sasl.oauthbearer.client.credentials.client.secret"), p.get("sasl.oauthbearer.client.secret"), j.take("clientSecret", "oauth.client.secret")),
-		form:     url.Values{"grant_type": {"client_credentials"}},
-	}
-	if c.id == "" || c.secret == "" {
+	id := cmp.Or(p.get("sasl.oauthbearer.client.credentials.client.id"), p.get("sasl.oauthbearer.client.id"), j.take("clientId", "oauth.client.id"))
+	secret := cmp.Or(p.get("sasl.oauthbearer.client.credentials.client.secret"), p.get("sasl.oauthbearer.client.secret"), j.take("clientSecret", "oauth.client.secret"))
+	if id == "" || secret == "" {
 		return nil, settingError(endpointKey, "needs clientId and clientSecret in sasl.jaas.config, or sasl.oauthbearer.client.id and sasl.oauthbearer.client.secret")
 	}
 	if strings.EqualFold(p.get("sasl.oauthbearer.header.urlencode"), "true") {
-		c.id, c.secret = url.QueryEscape(c.id), url.QueryEscape(c.secret)
+		id, secret = url.QueryEscape(id), url.QueryEscape(secret)
 	}
-	if scope := cmp.Or(p.get("sasl.oauthbearer.scope"), j.take("scope", "oauth.scope")); scope != "" {
-		c.form.Set("scope", scope)
-	}
+	c := &clientCredentials{host: endpoint.Host, grant: clientcredentials.Config{
+		TokenURL:  endpoint.String(),
+		Scopes:    strings.Fields(cmp.Or(p.get("sasl.oauthbearer.scope"), j.take("scope", "oauth.scope"))),
+		AuthStyle: oauth2.AuthStyleInHeader, // the default repeats a failed request in another style
+	}}
 	cfg := &tls.Config{MinVersion: tls.VersionTLS12}
 	j.take("ssl.truststore.type")
 	if path := cmp.Or(p.get("https.ca.location"), j.take("ssl.truststore.location")); path != "" {
@@ -108,17 +105,36 @@ func (p *properties) tokenSource(j *jaas) (func(context.Context) (string, error)
 	}
 	c.client = &http.Client{
 		Timeout: tokenTimeout, CheckRedirect: redirect.Check,
-		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: cfg, DisableKeepAlives: true},
+		Transport: tokenTransport{id, secret, &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: cfg, DisableKeepAlives: true}},
 	}
 	return c.token, err
 }
 
-// clientCredentials gets tokens with OAuth's client credentials grant.
-type clientCredentials struct {
-	endpoint   *url.URL
+// tokenTransport exchanges tokens as Kafka's clients do. Package oauth2 alone would always
+// percent-encode the id and the secret, and would parse JSON that is labeled text/plain as a form.
+// It needs redirect.Check, because it adds the secret to every request.
+type tokenTransport struct {
 	id, secret string
-	form       url.Values
-	client     *http.Client
+	next       http.RoundTripper
+}
+
+func (t tokenTransport) RoundTrip(req *http.Request) (*http.Response, error) {
+	req = req.Clone(req.Context())
+	req.SetBasicAuth(t.id, t.secret)
+	req.Header.Set("Accept", "application/json")
+	res, err := t.next.RoundTrip(req)
+	if err == nil {
+		res.Header.Set("Content-Type", "application/json")
+	}
+	return res, err
+}
+
+// clientCredentials gets tokens with OAuth's client credentials grant. It caches them itself,
+// because an oauth2.TokenSource cannot take the context of each login.
+type clientCredentials struct {
+	host   string
+	grant  clientcredentials.Config
+	client *http.Client
 
 	mu      sync.Mutex
 	cached  string    // guarded by mu
@@ -132,47 +148,35 @@ func (c *clientCredentials) token(ctx context.Context) (string, error) {
 	if time.Now().Before(renewAt) {
 		return cached, nil
 	}
-	token, lifetime, err := c.request(ctx)
+	token, err := c.grant.Token(context.WithValue(ctx, oauth2.HTTPClient, c.client))
 	if err != nil {
 		return "", &kafkaread.LoginError{
-			Problem: fmt.Sprintf("get a token from %s: %v", c.endpoint.Host, err),
+			Problem: fmt.Sprintf("get a token from %s: %s", c.host, describeTokenError(err)),
 			Fix:     "check " + endpointKey + ", the client id, the client secret and the scope",
 		}
 	}
+	lifetime := tokenLifeUnstated
+	if !token.Expiry.IsZero() {
+		lifetime = time.Until(token.Expiry)
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.cached, c.renewAt = token, time.Now().Add(lifetime/2)
-	return token, nil
+	c.cached, c.renewAt = token.AccessToken, time.Now().Add(lifetime/2)
+	return token.AccessToken, nil
 }
 
 // errorCode matches the codes of RFC 6749. An endpoint's other text might repeat the secret.
 var errorCode = regexp.MustCompile(`^(invalid|unauthorized|unsupported|access)_[a-z_]{1,20}$`)
 
-func (c *clientCredentials) request(ctx context.Context) (token string, lifetime time.Duration, err error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, c.endpoint.String(), strings.NewReader(c.form.Encode()))
-	if err != nil {
-		return "", 0, errors.Unwrap(err) // without the URL, which may hold a secret
+// describeTokenError replaces the text of an error of package oauth2, which may quote the URL or
+// the response. Both can hold a secret.
+func describeTokenError(err error) string {
+	if refused, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
+		code := cmp.Or(errorCode.FindString(refused.ErrorCode), "no access_token")
+		return cmp.Or(redirect.Describe(refused.Response), fmt.Sprintf("the response has status %d and %s", refused.Response.StatusCode, code))
 	}
-	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	req.Header.Set("Accept", "application/json")
-	req.SetBasicAuth(c.id, c.secret)
-	res, err := c.client.Do(req)
-	if err != nil {
-		return "", 0, errors.Unwrap(err)
+	if failed, ok := errors.AsType[*url.Error](err); ok {
+		return failed.Err.Error()
 	}
-	defer res.Body.Close()
-	if moved := redirect.Describe(res); moved != "" {
-		return "", 0, errors.New(moved)
-	}
-	var body struct {
-		Token     string      `json:"access_token"`
-		ExpiresIn json.Number `json:"expires_in"`
-		Error     string      `json:"error"`
-	}
-	_ = json.NewDecoder(io.LimitReader(res.Body, tokenResponseMax)).Decode(&body) // any failure leaves it without a token
-	if res.StatusCode != http.StatusOK || body.Token == "" {
-		return "", 0, fmt.Errorf("the response has status %d and %s", res.StatusCode, cmp.Or(errorCode.FindString(body.Error), "no access_token"))
-	}
-	seconds, _ := body.ExpiresIn.Int64()
-	return body.Token, cmp.Or(time.Duration(seconds)*time.Second, tokenLifeUnstated), nil
+	return "the response is incomplete, malformed or has no access_token"
 }
