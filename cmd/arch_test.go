@@ -82,6 +82,9 @@ var imports = map[string][]string{
 	// Its test of Debezium starts a PostgreSQL server with logical decoding.
 	"compat/clients": {"compat/*", "queen/api", "queen/client"},
 
+	// Generates the OpenAPI document in a test, so that the broker does not link its library.
+	"queen/internal/httpapi/openapi": {"queen/api"},
+
 	// Test support.
 	"compat/testkit":                      {"compat/testkit/logs"},
 	"compat/testkit/inprocess":            {"queen"},
@@ -154,7 +157,7 @@ var testImports = map[string][]string{
 	"queen/client":            {"queen/*", "kafkawire", "store", "store/storetest"},
 	"queen/access":            {"queen/access/*", "store/storetest"},
 	"queen":                   {"store/storetest", "queen", "queen/access/accesstest", "queen/internal/*"},
-	"queen/internal/httpapi":  {"kafkawire", "store", "store/storetest", "queen/access/*", "queen/internal/forward"},
+	"queen/internal/httpapi":  {"kafkawire", "store", "store/storetest", "queen/access/*", "queen/internal/forward", "queen/internal/httpapi/openapi"},
 	"kafkawire":               {"store", "store/storetest", "queen/access/*"},
 	"store":                   {"store/storetest"},
 	"store/localpg":           {"store", "store/localpg"},
@@ -177,6 +180,7 @@ var libraries = map[string][]string{
 	"github.com/twmb/franz-go/pkg/kmsg": {"queen/internal/logtest", "kafkawire", "compat", "cmd"},
 	"github.com/twmb/franz-go/pkg/kgo":  {"compat", "compat/clients", "compat/internal/harness", "cmd"},
 	"github.com/twmb/franz-go/pkg/kadm": {"compat", "compat/clients", "cmd"},
+	"github.com/invopop/jsonschema":     {"queen/internal/httpapi/openapi"},
 	"github.com/minio/":                 {"store/objects/s3"},
 	"github.com/alecthomas/kong":        {"cmd"},
 	"github.com/anishathalye/porcupine": {"compat"},

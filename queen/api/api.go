@@ -20,18 +20,23 @@ func (t Time) MarshalJSON() ([]byte, error) { return []byte(`"` + t.String() + `
 
 // Error is the body of a response with a status of 400 or above.
 type Error struct {
-	Message   string `json:"error"`
-	Code      string `json:"code"` // stable, unlike Message
-	RequestID string `json:"requestId,omitempty"`
-	// Cause refines some codes: login_required for forbidden, only_timers for unknown_queue, and id_held for unavailable.
-	Cause string `json:"cause,omitempty"`
-	// Items is the array of results of a push in which an item failed, or of a batch ack in which every item failed.
+	// A human-readable message. Its wording may change.
+	Message string `json:"error" jsonschema:"minLength=1"`
+	// A stable, machine-readable error code.
+	Code      string `json:"code" jsonschema:"pattern=^[a-z][a-z0-9_]*$"`
+	RequestID string `json:"requestId,omitempty" jsonschema:"required,minLength=1"`
+	// Refines some codes: login_required with forbidden, only_timers with unknown_queue, and id_held for an id in an open
+	// Kafka transaction. More values may be added.
+	Cause string `json:"cause,omitempty" jsonschema:"pattern=^[a-z][a-z0-9_]*$"`
+	// The result of each item, if an item of a push or every item of a batch ack failed, or of each acknowledgment that a
+	// failed pop has attempted.
 	Items json.RawMessage `json:"items,omitempty"`
-	// Warning says, with the code queue_exists, how the existing queue differs from the request.
+	// With queue_exists: the settings in which the existing queue differs from the request, and the command that applies
+	// them.
 	Warning string `json:"warning,omitempty"`
 }
 
 // Success is the response to a change that returns no data.
 type Success struct {
-	Success bool `json:"success"`
+	Success bool `json:"success" jsonschema:"const=true"`
 }

@@ -4,32 +4,46 @@ import "encoding/json"
 
 // Job is a message as one group sees it, and the response of GET /jobs/{queue}/{id}.
 type Job struct {
-	Queue               string  `json:"queue"`
-	Group               string  `json:"consumerGroup"`
-	TransactionID       *string `json:"transactionId,omitempty"`
-	TransactionIDBase64 []byte  `json:"transactionIdBase64,omitempty"` // instead, if the id is not UTF-8
-	Key                 *string `json:"key,omitempty"`                 // nil without one, and if it is longer than 1 KiB
-	KeyBase64           []byte  `json:"keyBase64,omitempty"`           // instead, if the key is not UTF-8
-	Partition           string  `json:"partition"`
-	PartitionID         int64   `json:"partitionId,string"`
-	Offset              int64   `json:"offset"`
-	CreatedAt           *Time   `json:"createdAt"` // nil if the message was deleted
+	Queue         string  `json:"queue" jsonschema:"ref=Name"`
+	Group         string  `json:"consumerGroup"`
+	TransactionID *string `json:"transactionId,omitempty"`
+	// Instead of transactionId, if that is not UTF-8.
+	TransactionIDBase64 []byte `json:"transactionIdBase64,omitempty"`
+	// The message's key. Absent without one, and if it is longer than 1 KiB.
+	Key *string `json:"key,omitempty"`
+	// Instead of key, if that is not UTF-8.
+	KeyBase64   []byte `json:"keyBase64,omitempty"`
+	Partition   string `json:"partition" jsonschema:"ref=Name"`
+	PartitionID int64  `json:"partitionId,string" jsonschema:"ref=PartitionId"`
+	Offset      int64  `json:"offset" jsonschema:"ref=Offset"`
+	// Null if the message was deleted.
+	CreatedAt *Time `json:"createdAt"`
 
-	State          string `json:"state"`             // waiting, running, retrying, held, finished or dead
-	Outcome        string `json:"outcome,omitempty"` // once finished: completed, canceled, replayed, discarded, expired, purged or skipped
-	Attempts       int    `json:"attempts"`          // deliveries; for a dead letter a lower bound, and 0 once finished
-	Failures       int    `json:"failures"`
-	LastError      string `json:"lastError,omitempty"`
-	FailedAt       *Time  `json:"failedAt,omitempty"` // its latest failure or expired lease, if that is known
-	NextRunAt      *Time  `json:"nextRunAt"`          // nil unless it waits for a delay
-	LeaseExpiresAt *Time  `json:"leaseExpiresAt"`     // nil unless it is running
-	DeadLetterID   int64  `json:"deadLetterId,omitempty,string"`
-	GroupPaused    bool   `json:"groupPaused,omitempty"`
-	Behind         *Job   `json:"behind,omitempty"`   // the job that it waits for; absent in lists
-	WaitsFor       string `json:"waitsFor,omitempty"` // the queue option whose limit it waits for; absent in lists
-	// Result is what a completed job has returned. Only GET /jobs/{queue}/{id} has it.
+	// One of waiting, running, retrying, held, finished and dead.
+	State string `json:"state" jsonschema:"ref=JobState"`
+	// How a finished job has ended.
+	Outcome string `json:"outcome,omitempty" jsonschema:"enum=completed,enum=canceled,enum=replayed,enum=discarded,enum=expired,enum=purged,enum=skipped,enum=committed,enum=compacted"`
+	// Its deliveries so far. For a dead letter it is a lower bound, and for a finished job it is 0.
+	Attempts int `json:"attempts" jsonschema:"minimum=0"`
+	Failures int `json:"failures" jsonschema:"minimum=0"`
+	// The latest error that a consumer reported, that its lease expired, or a dead letter's reason.
+	LastError string `json:"lastError,omitempty"`
+	// Its latest failure or expired lease. Absent without one, and if the time is not known.
+	FailedAt *Time `json:"failedAt,omitempty"`
+	// Null unless it waits for a delay.
+	NextRunAt *Time `json:"nextRunAt"`
+	// Null unless it is running.
+	LeaseExpiresAt *Time `json:"leaseExpiresAt"`
+	DeadLetterID   int64 `json:"deadLetterId,omitempty,string"`
+	GroupPaused    bool  `json:"groupPaused,omitempty" jsonschema:"const=true"`
+	// The job that this one waits for: another of its key, or a held job of its ordered partition. Lists omit it.
+	Behind *Job `json:"behind,omitempty"`
+	// The queue option whose limit keeps the job from starting. Lists omit it.
+	WaitsFor string `json:"waitsFor,omitempty" jsonschema:"enum=maxRate,enum=maxRatePerPartition,enum=maxLeased,enum=maxLeasedPerPartition"`
+	// The JSON value that a completed job has returned, exactly as it was sent. Only GET /jobs/{queue}/{id} has it, and
+	// only for the queue's resultRetention.
 	Result json.RawMessage `json:"result,omitempty"`
-	// ResultError says why the worker of a completed job could not store its result.
+	// Instead of result: why the worker could not store the result of this completed job.
 	ResultError string `json:"resultError,omitempty"`
 }
 
@@ -38,61 +52,73 @@ func (j *Job) Ended() bool { return j.State == "finished" || j.State == "dead" }
 
 // JobList is the response of GET /jobs/{queue}.
 type JobList struct {
-	Jobs        []Job  `json:"jobs"`
-	Total       int    `json:"total"`                 // from this page on
-	TotalCapped bool   `json:"totalCapped,omitempty"` // the count has stopped at a limit
-	Next        string `json:"next,omitempty"`        // the cursor of the next page
-	GroupPaused bool   `json:"groupPaused,omitempty"`
+	Jobs []Job `json:"jobs"`
+	// The jobs from this page on, up to 10,000.
+	Total int `json:"total" jsonschema:"minimum=0"`
+	// Present if the count has stopped at a limit.
+	TotalCapped bool `json:"totalCapped,omitempty" jsonschema:"const=true"`
+	// The cursor of the next page. Absent on the last.
+	Next        string `json:"next,omitempty"`
+	GroupPaused bool   `json:"groupPaused,omitempty" jsonschema:"const=true"`
 }
 
 // JobChange is the response of POST /jobs/{queue}/{id}/retry and POST /jobs/{queue}/{id}/cancel.
 type JobChange struct {
-	Changed       bool   `json:"changed"` // false if the operation does not apply to PreviousState
-	PreviousState string `json:"previousState"`
-	Note          string `json:"note,omitempty"`
-	Job           Job    `json:"job"`
+	// False if the operation does not apply to previousState.
+	Changed       bool   `json:"changed"`
+	PreviousState string `json:"previousState" jsonschema:"ref=JobState"`
+	// Why nothing changed, or what else to know.
+	Note string `json:"note,omitempty"`
+	Job  Job    `json:"job"`
 }
 
 // GroupPause is the response of POST /consumer-groups/{group}/queues/{queue}/pause and of .../resume.
 type GroupPause struct {
-	Group   string `json:"consumerGroup"`
-	Queue   string `json:"queue"`
-	Paused  bool   `json:"paused"`
-	Changed bool   `json:"changed"` // false if it already was as requested
+	Group  string `json:"consumerGroup"`
+	Queue  string `json:"queue" jsonschema:"ref=Name"`
+	Paused bool   `json:"paused"`
+	// False if the group already was as requested.
+	Changed bool `json:"changed"`
 }
 
 // DeadLetter is a message that a group failed to process.
+//
+// A dead-lettered message and the reason. lost is true if the payload had already been deleted by then.
 type DeadLetter struct {
 	Message
-	// Lost means that the message itself is no longer stored. Only its location is set.
-	Lost         bool   `json:"lost,omitempty"`
+	// The message itself is no longer stored. Only its location is set.
+	Lost         bool   `json:"lost,omitempty" jsonschema:"const=true"`
 	DeadLetterID int64  `json:"deadLetterId,string"`
-	Group        string `json:"consumerGroup"`
+	Group        string `json:"consumerGroup" jsonschema:"minLength=1"`
 	ErrorMessage string `json:"errorMessage"`
-	RetryCount   int    `json:"retryCount"`
-	FailedAt     Time   `json:"failedAt"`
+	// The number of failures counted for the message.
+	RetryCount int  `json:"retryCount" jsonschema:"minimum=0"`
+	FailedAt   Time `json:"failedAt"`
 }
 
 // DeadLetterList is the response of GET /dlq.
 type DeadLetterList struct {
 	Messages []DeadLetter `json:"messages"`
-	Total    int          `json:"total"` // in all pages
+	// The number in all pages.
+	Total int `json:"total" jsonschema:"minimum=0"`
 }
 
 // DeadLettersDeleted is the response of DELETE /dlq and DELETE /messages/{partition}/{message}.
 type DeadLettersDeleted struct {
-	Success bool `json:"success"`
-	Deleted int  `json:"deleted"`
+	Success bool `json:"success" jsonschema:"const=true"`
+	Deleted int  `json:"deleted" jsonschema:"minimum=0"`
 	BulkPosition
 }
 
 // Replay is the response of POST /dlq/replay and POST /messages/{partition}/{message}/retry.
 type Replay struct {
-	Success  bool           `json:"success"` // every result is a success
-	Replayed int            `json:"replayed"`
+	// True if every result is a success. More dead letters may remain.
+	Success  bool           `json:"success"`
+	Replayed int            `json:"replayed" jsonschema:"minimum=0"`
 	Results  []ReplayResult `json:"results"`
-	// Remaining counts the dead letters that the request still selects. It is nil if the broker could not count them.
-	Remaining *int `json:"remaining,omitempty"`
+	// The dead letters that the request still selects, including those that cannot be replayed or have failed again.
+	// Absent if counting them failed.
+	Remaining *int `json:"remaining,omitempty" jsonschema:"minimum=0"`
 	BulkPosition
 }
 
@@ -100,11 +126,11 @@ type Replay struct {
 type ReplayResult struct {
 	DeadLetterID        int64   `json:"deadLetterId,string"`
 	Success             bool    `json:"success"`
-	TransactionID       *string `json:"transaction_id,omitempty"`
+	TransactionID       *string `json:"transaction_id,omitempty" jsonschema:"ref=Id"`
 	TransactionIDBase64 []byte  `json:"transaction_id_base64,omitempty"`
-	Partition           string  `json:"partition,omitempty"`
-	MessageID           string  `json:"message_id,omitempty"`
-	Offset              *int64  `json:"offset,omitempty"`
+	Partition           string  `json:"partition,omitempty" jsonschema:"ref=Name"`
+	MessageID           string  `json:"message_id,omitempty" jsonschema:"ref=Uuid"`
+	Offset              *int64  `json:"offset,omitempty" jsonschema:"ref=Offset"`
 	Error               string  `json:"error,omitempty"`
 	Code                string  `json:"code,omitempty"`
 }

@@ -2,24 +2,28 @@ package api
 
 // MirrorSource identifies a topic of the Kafka cluster that is copied.
 type MirrorSource struct {
-	ClusterID string `json:"clusterId"`
-	TopicID   string `json:"topicId"` // empty before Kafka 2.8
+	ClusterID string `json:"clusterId" jsonschema:"optional"`
+	// Empty before Kafka 2.8.
+	TopicID string `json:"topicId" jsonschema:"optional"`
 }
 
 // MirrorSpec is the body of POST /mirror/topics/{queue}. The request creates a mirrored topic, or
 // takes over an empty one, or brings a mirrored one up to date. It does not change a promoted topic.
 type MirrorSpec struct {
-	Source     MirrorSource   `json:"source"`
-	Partitions int            `json:"partitions"`
-	Configs    []MirrorConfig `json:"configs,omitempty"`  // all effective values of the source
-	Validate   bool           `json:"validate,omitempty"` // report conflicts and ignored configs, and change nothing
+	Source     MirrorSource `json:"source" jsonschema:"optional"`
+	Partitions int          `json:"partitions" jsonschema:"minimum=1"`
+	// The source's effective values.
+	Configs []MirrorConfig `json:"configs,omitempty" jsonschema:"maxItems=1000"`
+	// Report conflicts and ignored configs, and change nothing.
+	Validate bool `json:"validate,omitempty"`
 }
 
 // MirrorConfig is a topic config of the source.
 type MirrorConfig struct {
-	Name     string `json:"name"`
-	Value    string `json:"value"`
-	Explicit bool   `json:"explicit,omitempty"` // it is set on the topic, and not a broker default
+	Name  string `json:"name"`
+	Value string `json:"value"`
+	// It is set on the topic, and not a broker default.
+	Explicit bool `json:"explicit,omitempty"`
 }
 
 // ConfigNote says why a config of the source is not copied, or that it has no effect.
@@ -35,43 +39,51 @@ type MirrorTopic struct {
 	Source     MirrorSource `json:"source"`
 	Partitions int          `json:"partitions"`
 	StartedAt  Time         `json:"startedAt"`
-	PromotedAt *Time        `json:"promotedAt"` // nil while the topic is read-only
+	// Null while the topic is read-only.
+	PromotedAt *Time `json:"promotedAt"`
 
-	// The last MirrorReport. ReportedAt is nil before the first.
-	ReportedAt  *Time  `json:"reportedAt"`
+	// The time of the last report, or null before the first.
+	ReportedAt *Time `json:"reportedAt"`
+	// Offsets that have yet to be copied.
 	Lag         int64  `json:"lag"`
 	SecondsLeft *int64 `json:"secondsLeft"`
-	Error       string `json:"error,omitempty"`
-	Stalled     string `json:"stalled,omitempty"`
-	// CaughtUpAt is the latest time of which all of the source's records are here, or nil.
+	// Why the copy has stopped.
+	Error string `json:"error,omitempty"`
+	// Why the last report is out of date, although the mirror runs.
+	Stalled string `json:"stalled,omitempty"`
+	// The latest time of which all of the source's records are here.
 	CaughtUpAt *Time `json:"caughtUpAt"`
 }
 
 // MirrorTopicState is the response of GET and POST /mirror/topics/{queue}, and of a promotion.
 type MirrorTopicState struct {
 	MirrorTopic
-	Now         Time              `json:"now"`  // the database's clock, which the other times use too
-	Logs        []MirrorPartition `json:"logs"` // by partition number; empty if Validate found no mirror
+	// The database's clock, which the other times use too.
+	Now Time `json:"now"`
+	// By partition number. Empty if a request with validate found no mirror.
+	Logs        []MirrorPartition `json:"logs"`
 	ConfigNotes []ConfigNote      `json:"configNotes,omitempty"`
-	// ImportBytesMax limits the body of an import.
+	// The limit on the body of an import.
 	ImportBytesMax int `json:"importBytesMax"`
 }
 
 // MirrorPartition is the extent of a partition's log.
 type MirrorPartition struct {
 	LogStart int64 `json:"logStart"`
-	// End is the next offset. In a promoted topic, it is the next offset at the promotion.
+	// The next offset. In a promoted topic, the next offset at the promotion.
 	End int64 `json:"end"`
-	// SourceEpoch is the last MirrorImport.SourceEpoch that was not negative, or -1.
+	// The source's leader epoch before end, or -1.
 	SourceEpoch int32 `json:"sourceEpoch"`
 }
 
 // MirrorStatus is the response of GET /mirror.
 type MirrorStatus struct {
-	Now    Time          `json:"now"`
-	Topics []MirrorTopic `json:"topics"` // by name
-	Groups []MirrorGroup `json:"groups"` // by name
-	// TopicGroups names, by topic, the groups whose offsets in that topic were copied.
+	Now Time `json:"now"`
+	// By name.
+	Topics []MirrorTopic `json:"topics"`
+	// By name.
+	Groups []MirrorGroup `json:"groups" jsonschema:"items=MirrorGroup"`
+	// By topic, the groups whose offsets in that topic were copied.
 	TopicGroups map[string][]string `json:"topicGroups,omitempty"`
 }
 
@@ -106,33 +118,38 @@ type MirrorImport struct {
 
 // MirrorImported is the result of a MirrorImport.
 type MirrorImported struct {
-	// Status is "stored", "moved" (the partition did not end at From, or only the first batches were
-	// stored, so continue at End), "promoted", "unknown" (the topic was deleted or lacks the
-	// partition) or "failed".
-	Status string `json:"status"`
+	// moved: continue at end, because the partition did not end at from, or because the request exceeds 5,000 rows or 512
+	// MiB after decompression and only the first batches were stored. unknown: there is no such mirrored partition.
+	Status string `json:"status" jsonschema:"enum=stored,enum=moved,enum=promoted,enum=unknown,enum=failed"`
 	MirrorPartition
-	Error string `json:"error,omitempty"` // of "failed"; a retry would fail too
+	// With the status failed. A retry would fail too.
+	Error string `json:"error,omitempty"`
 }
 
 // MirrorReport is the progress of one topic, in POST /mirror/report. Reports for other topics
 // than mirrored ones are ignored.
 type MirrorReport struct {
-	Topic       string `json:"topic"`
-	Lag         int64  `json:"lag"` // offsets that the source has and this cluster lacks
-	SecondsLeft *int64 `json:"secondsLeft,omitempty"`
-	// CaughtUpMsAgo is the age of the newest source end offsets that all partitions have reached.
-	CaughtUpMsAgo *int64 `json:"caughtUpMsAgo,omitempty"`
-	Error         string `json:"error,omitempty"` // why the topic has stopped
-	// Stalled says why the lag is unknown. Such a report keeps the time, lag and error of the last one.
+	Topic string `json:"topic"`
+	// Offsets that the source has and this cluster lacks.
+	Lag         int64  `json:"lag" jsonschema:"optional,minimum=0"`
+	SecondsLeft *int64 `json:"secondsLeft,omitempty" jsonschema:"minimum=0"`
+	// The age of the newest source end offsets that all partitions have reached.
+	CaughtUpMsAgo *int64 `json:"caughtUpMsAgo,omitempty" jsonschema:"minimum=0"`
+	// Why the topic has stopped.
+	Error string `json:"error,omitempty"`
+	// Why the lag is unknown. The time, lag and error of the last report are then kept.
 	Stalled string `json:"stalled,omitempty"`
 }
 
 // MirrorOffsets is the body of POST /mirror/groups: the position of one group on the source.
 type MirrorOffsets struct {
-	Group   string         `json:"group"`
-	Share   bool           `json:"share,omitempty"` // the offsets are the start offsets of a share group
-	Offsets []MirrorOffset `json:"offsets"`         // those of topics that were never mirrored are ignored
-	// Validate only reports which topics would be left out.
+	// The Kafka group id.
+	Group string `json:"group"`
+	// The offsets are the start offsets of a share group.
+	Share bool `json:"share,omitempty"`
+	// Those of topics that were never mirrored are ignored.
+	Offsets []MirrorOffset `json:"offsets" jsonschema:"optional"`
+	// Only report which topics would be left out.
 	Validate bool `json:"validate,omitempty"`
 }
 
@@ -140,8 +157,8 @@ type MirrorOffsets struct {
 // end of the copy, and the mirror must send it again.
 type MirrorOffset struct {
 	Topic     string `json:"topic"`
-	Partition int32  `json:"partition"`
-	Offset    int64  `json:"offset"`
+	Partition int32  `json:"partition" jsonschema:"minimum=0"`
+	Offset    int64  `json:"offset" jsonschema:"minimum=-1"`
 	Metadata  []byte `json:"metadataBase64,omitempty"`
 }
 
@@ -149,9 +166,9 @@ type MirrorOffset struct {
 type MirrorGroup struct {
 	Group string `json:"group"`
 	Share bool   `json:"share"`
-	// Active means that the group is or was used on this cluster, so not all of its offsets are copied.
+	// The group is or was used in this cluster, so not all of its offsets are copied.
 	Active bool `json:"active"`
-	// Behind is the number of offsets by which the group here trails its position on the source.
+	// Offsets by which it trails its position on the source.
 	Behind     int64 `json:"behind"`
 	ReportedAt Time  `json:"reportedAt"`
 }
@@ -159,8 +176,8 @@ type MirrorGroup struct {
 // MirrorGroupCopy is the response of POST /mirror/groups.
 type MirrorGroupCopy struct {
 	MirrorGroup
-	// UsedTopics names the topics that were left out, because the group is or was used in them. If it
-	// is empty although the group is Active, all were, because another kind of group has the name.
+	// The topics that a copy left out. An active group without any has the name of another kind of group, and nothing was
+	// copied.
 	UsedTopics []string `json:"usedTopics,omitempty"`
 }
 
@@ -168,22 +185,22 @@ type MirrorGroupCopy struct {
 type MirrorBatches struct {
 	LogStart int64 `json:"logStart"`
 	End      int64 `json:"end"`
-	// Batches are whole record batches from the requested offset on, or none if that is outside the log.
+	// Whole record batches from the requested offset on. Absent if that is outside the log.
 	Batches []byte `json:"batchesBase64,omitempty"`
 }
 
 // MirrorTransaction is a transactional id of the source, in POST /mirror/transactions.
 type MirrorTransaction struct {
 	ID         string `json:"id"`
-	ProducerID int64  `json:"producerId"`
-	// CommittedEpoch is the producer's epoch if its last transaction has committed, and otherwise -1.
-	CommittedEpoch int16 `json:"committedEpoch"`
+	ProducerID int64  `json:"producerId" jsonschema:"minimum=0"`
+	// The producer's epoch if its last transaction has committed, and otherwise -1.
+	CommittedEpoch int16 `json:"committedEpoch" jsonschema:"optional,minimum=-1"`
 }
 
 // MirrorPromotion is the body of POST /mirror/topics/{queue}/promote.
 type MirrorPromotion struct {
-	// Ends holds the offset that each partition must have reached, by number. It may be empty.
-	Ends []int64 `json:"ends,omitempty"`
-	// Force promotes the topic although its retention will delete records that a group has yet to read.
+	// The offset that each partition must have reached, by number. It may be empty.
+	Ends []int64 `json:"ends,omitempty" jsonschema:"minimum=0"`
+	// Allow retention to delete records that a group has yet to read.
 	Force bool `json:"force,omitempty"`
 }

@@ -26,14 +26,5 @@
 //   - An unknown or unsupported field, parameter or option is rejected by name.
 //   - A request returns its share of the memory budget however it ends.
 //
-// # Adding a route
-//
-// Add a row with its requirement to the route table, an operation to openapi/*.json,
-// a successful exchange to testdata/*.http and a case to testdata/permissions.txt.
-// Then refresh the table in the manual:
-//
-//	go test ./queen/internal/httpapi -run TestManual -update
-//
-// Tests check that they all agree. Give object schemas "additionalProperties":
-// false, so that an undocumented response field fails a test.
+// docs/contributing/recipes.md has the steps to add a route.
 package httpapi

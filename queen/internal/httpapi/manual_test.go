@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "rewrite the tables of routes and options in the manual")
+var update = flag.Bool("update", false, "rewrite openapi.json, and the tables of routes and options in the manual")
 
 func readManual(t *testing.T, path string) string {
 	t.Helper()

@@ -52,7 +52,7 @@ const (
 	anyQuery                  // ignored, because probes and scrapers add their own
 )
 
-// routes is the route table. The first match wins. Each route is also described in openapi/*.json.
+// routes is the route table. The first match wins. Each route is also described in openapi/operations.go.
 var routes = []route{
 	{method: "POST", path: "/api/v1/push", body: pushedBody, needs: producing, quota: access.ProducerByteRate, handle: (*Server).push},
 	{method: "GET", path: "/api/v1/pop/queue/{queue}", query: ownQuery, needs: consuming, quota: access.ConsumerByteRate, handle: (*Server).pop},

@@ -33,7 +33,7 @@ type Server struct {
 	origin  *http.CrossOriginProtection
 	proxies proxies
 	started time.Time
-	// document returns the OpenAPI document, which is merged on first use.
+	// document returns the OpenAPI document, which is prepared on first use.
 	document func() ([]byte, error)
 
 	partitionQueues partitionQueues
@@ -60,7 +60,7 @@ func New(cfg Config, e Engine, router forward.Calls) *Server {
 		proxies: newProxies(cfg),
 		started: time.Now(),
 
-		document: sync.OnceValues(func() ([]byte, error) { return document(fragments, cfg.Version) }),
+		document: sync.OnceValues(func() ([]byte, error) { return withVersion(openAPIDocument, cfg.Version) }),
 	}
 	if cfg.Schemas != nil {
 		s.schemas = rest.New(cfg.Schemas, rest.Broker{Version: cfg.Version, ClusterID: func() string { return e.Cluster().ID }})
