@@ -22,7 +22,7 @@ import (
 func newServer(t testing.TB, db *store.DB, cfg httpapi.Config) *httpapi.Server {
 	t.Helper()
 	ctx, log := context.Background(), slog.New(slog.DiscardHandler)
-	engine := inprocess.Engine(t, queen.Config{DB: db, Broker: queentype.BrokerConfig{ID: 7, Host: "127.0.0.1", Port: 9092}})
+	engine := inprocess.Engine(t, queen.Config{DB: db, Broker: queentype.BrokerConfig{ID: 7, Host: "127.0.0.1", Port: 9092}}, "outbox", "timers", "receipts")
 	kafka, err := kafkawire.New(ctx, kafkawire.Config{Engine: engine, Logger: log})
 	must(t, err)
 	t.Cleanup(func() { must(t, kafka.Shutdown(ctx)) })

@@ -36,9 +36,7 @@ func (s *sequence) stepApplication() {
 	if a.pushed == nil {
 		return
 	}
-	s.must(poll.Within(2*time.Minute).Retry(s.ctx, func() error {
-		return s.pool.QueryRow(s.ctx, `SELECT WHERE NOT EXISTS (TABLE outbox_backlog)`).Scan()
-	}))
+	s.must(poll.Within(2*time.Minute).Retry(s.ctx, s.publish))
 	s.stored(a.pushed, queentype.Pushed{Status: queentype.Queued})
 }
 

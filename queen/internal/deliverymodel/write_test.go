@@ -110,10 +110,16 @@ func (c *cluster) submit(b *enginetest.Broker, via path, msgs []queentype.Messag
 		}
 		_, r.err = b.Timers(c.ctx, ops)
 	}
-	r.err = cmp.Or(r.err, poll.Within(2*time.Minute).Retry(c.ctx, func() error {
-		return c.pool.QueryRow(c.ctx, `SELECT WHERE NOT EXISTS (TABLE outbox_backlog) AND NOT EXISTS (TABLE timers)`).Scan()
-	}))
+	r.err = cmp.Or(r.err, poll.Within(2*time.Minute).Retry(c.ctx, c.publish))
 	return r
+}
+
+// publish runs the tasks that publish the outbox and fire timers. It fails while either has a row.
+func (c *cluster) publish() error {
+	for _, b := range c.all {
+		_, _ = b.Background.RunRound(c.ctx, "outbox"), b.Background.RunRound(c.ctx, "timers") // a failure leaves its rows
+	}
+	return c.pool.QueryRow(c.ctx, `SELECT WHERE NOT EXISTS (TABLE outbox_backlog) AND NOT EXISTS (TABLE timers)`).Scan()
 }
 
 // written checks the response to a write, and applies the write to the model.

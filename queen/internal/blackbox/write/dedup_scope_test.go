@@ -20,7 +20,7 @@ import (
 //tier:gate
 func TestQueueScopeStoresAnIDOnceOnEveryPath(t *testing.T) {
 	eachCache(t, func(t *testing.T, e *enginetest.Broker) {
-		q := newTopic(t, e, headerIDs, queueWide)
+		q := newTopic(t, e.StartTasks("outbox", "timers"), headerIDs, queueWide)
 		first := e.Push(t.Context(), q.messages("1/a"))[0]
 		again := e.Push(t.Context(), q.messages("0/a"))[0]
 		equal(t, "the original", []any{again.Status, again.Partition, again.Offset, again.MessageID}, fmt.Sprint([]any{queentype.Duplicate, "1", 0, first.MessageID}))

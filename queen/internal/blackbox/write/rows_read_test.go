@@ -99,7 +99,7 @@ type traffic struct {
 func newTraffic(t *testing.T, server *storetest.Server) *traffic {
 	db := storetest.OpenConfig(t, server.Config(t, nil))
 	c := &traffic{
-		topic: topic{t: t, e: enginetest.Open(t, db)},
+		topic: topic{t: t, e: enginetest.Open(t, db).StartTasks("outbox", "timers", "catalog", "lock_expiry", "receipts")},
 		other: enginetest.Open(t, storetest.Open(t, db)), pool: storetest.Pool(t, db),
 	}
 	c.firstColumns = enginetest.Query[map[string]string](t, db, `
