@@ -6,11 +6,7 @@
 // package kafkanode). A case is skipped if the broker does not advertise an API it needs.
 // The suite uses franz-go clients and raw connections, and imports no broker code.
 //
-// File map:
-//
-//	case.go           Case, T
-//	suite.go          Options, Run, Report
-//	internal/suite/   the cases
+// The cases are in internal/suite.
 //
 // The other directories test the queen binary from outside:
 //

@@ -25,25 +25,4 @@
 //	key      the first 48 bits of a hash, which is all the cache keeps of it
 //	leaf     a run of consecutive IDs; a lookup locates a key only to its leaf's span
 //	epoch    the database epoch, which changes with each restart, failover or restore
-//
-// Files:
-//
-//	hash.go          ID hashes
-//	batch.go         duplicates within a request or a flush
-//	cache.go         Cache, its goroutines and its locks
-//	config.go        limits and defaults
-//	entry.go         a partition's cache entry and its memory accounting
-//	memory.go        a partition's cached IDs, offset gaps and expiry
-//	hot.go           the newest IDs, in arrival order
-//	block.go         sorted, indexed blocks of IDs
-//	filter.go        compact filters for older IDs
-//	filter_build.go  filter construction
-//	sieve.go         a prefilter that lets new IDs skip the block search
-//	merge.go         background merging of blocks into larger blocks and filters
-//	source.go        Source, the interface for reading stored IDs
-//	reading.go       loading an entry and catching up with other brokers' writes
-//	admission.go     deciding which partitions to cache
-//	budget.go        the memory budget and eviction
-//	notes.go         bookkeeping for partitions that are not cached
-//	metrics.go       Stats
 package dedup

@@ -3,15 +3,6 @@
 //
 // This package only declares flags. Package queen/broker starts and stops the broker.
 //
-//	main.go      the command tree and the global flags, and the logger
-//	serve.go     queen serve: its flags and the ready line; also --ephemeral, --topic and the queues of the configuration file
-//	security.go  TLS, token and admin flags
-//	debug.go     the pprof handlers
-//	signals.go   the signals that stop a command
-//	orphans*.go  reaping the processes that process 1 adopts
-//	migrate.go   queen migrate
-//	version.go   queen version
-//
 // The rest of the command line is in subpackages:
 //
 //	internal/cli       client commands (topic, produce, consume, sink, push, pop, ack, find, queue, group, dlq, timer, kv, user, acl, mirror, compat)

@@ -39,9 +39,6 @@
 // registry-go, registry-js and confluent-serializers/jobs.py use the built-in schema registry.
 // serializers_test.go gives them their jobs, and has each read the records of all others.
 //
-//	clients.go   the list of clients and their build steps
-//	run.go       running a program and parsing its output
-//	secure.go    the sasl-* clients and their SASL_SSL broker
 //	run/         the command behind `make clients`
 //	steps/       the step runner shared by the Go programs
 package clients

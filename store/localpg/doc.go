@@ -23,27 +23,4 @@
 //	                          │ Stop
 //	                          ▼
 //	             fast ─► immediate ─► kill ─► Done
-//
-// Files:
-//
-//	config.go     Config and its defaults
-//	server.go     Start, Stop and the supervisor
-//	process.go    launching, adopting, watching and signaling the postmaster
-//	ready.go      waiting for the first connection and creating the database
-//	pidfile.go    reading and verifying postmaster.pid
-//	url.go        the connection URL, also for other processes
-//	locate.go     finding the PostgreSQL binaries
-//	account.go    choosing the user that runs the server
-//	directory.go  directory ownership and permissions
-//	initdb.go     creating the cluster atomically
-//	settings.go   queen.conf and the settings that cannot be overridden
-//	disk.go       the disk guard, which is in internal/diskguard
-//	ephemeral.go  StartEphemeral, a server with temporary data
-//	template.go   the migrated cluster that it copies
-//	session.go    running SQL as the superuser
-//	application.go  the role for applications
-//	tcp.go        the optional TCP port for that role
-//	password.go   its password
-//	backup.go     Backup and its file format
-//	restore.go    Restore
 package localpg

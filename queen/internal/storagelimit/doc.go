@@ -6,11 +6,4 @@
 // Every broker measures the tables itself, and admits only a part of the free space before it measures again. So no
 // producer can outrun the measurement, and no broker waits for another. The broker whose limit applies also stores its
 // results in the table storage_limit, where queen.push and monitoring read them.
-//
-//	guard.go     admits writes against the last measurement
-//	policy.go    decides which queues are refused; pure
-//	estimate.go  derives the reusable space and the size of each queue; pure
-//	measure.go   the rounds: their queries, pace and report
-//	vacuum.go    frees the space of deleted rows near the limit
-//	idle_groups.go  names the group that keeps a refused queue's messages
 package storagelimit

@@ -4,9 +4,4 @@
 // A poll alone would be outrun by a fast producer. So while space is low, the guard publishes the
 // WAL position up to which work may proceed: tables grow by about as much as the WAL does.
 // Triggers enforce that limit for every broker and SQL client (store/schema/0018_disk_guard.sql).
-//
-//	policy.go   decides the limit from a measurement; pure
-//	guard.go    measures, publishes the limit, and requests checkpoints so that WAL files are reused
-//	reclaim.go  vacuums, and measures the space that deletions left inside the tables
-//	disk.go     the file system, and the ballast file that is released when another program fills it
 package diskguard
