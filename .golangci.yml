@@ -1,6 +1,6 @@
 version: "2"
 run:
-  build-tags: [bench, clients, cluster, external, install, long, soak]
+  build-tags: [bench, clients, cluster, install, long, release, soak]
 linters:
   default: none
   enable:
@@ -70,10 +70,10 @@ linters:
     rules:
       - linters: [forbidigo]
         text: only cmd prints
-        path: ^cmd/|_test\.go$|^compat/(kafkanode|clients|pgmajors|internal/(cluster|tiers))/run/|^compat/mutants/
+        path: ^cmd/|_test\.go$|^compat/(kafkanode|clients|pgmajors|internal/cluster)/run/|^compat/mutants/
       - linters: [forbidigo]
         text: take the caller's context
-        path: ^cmd/|_test\.go$|^store/storetest/|/internal/(\w+test|harness)/|^compat/(kafkanode|clients|pgmajors|internal/(cluster|tiers))/run/|^compat/(report|mutants)/main\.go$
+        path: ^cmd/|_test\.go$|^store/storetest/|/internal/(\w+test|harness)/|^compat/(kafkanode|clients|pgmajors|internal/cluster)/run/|^compat/(report|mutants)/main\.go$
       - linters: [forbidigo]
         text: a test waits
         path-except: _test\.go$

@@ -19,22 +19,26 @@ KUBERNETES ?= 1.30.3 1.34.3
 PKG      ?= ./...
 TAGS     ?=
 NAME      = list
-# Tests often wait for PostgreSQL or a timer, so more of them run at once than there are CPUs. Many more
-# would only add the polling of idle brokers. make lint runs vet.
+# Tests often wait for PostgreSQL or a timer, so more of them run at once than there are CPUs. make lint runs vet.
 CPUS     := $(shell getconf _NPROCESSORS_ONLN)
 TESTFLAGS ?= -vet=off -timeout 40m -p $(shell echo $$(($(CPUS) + 1))) -parallel 4
 # The combined fault test takes minutes, so it has its own targets.
 FAULT_TEST := ^TestAllFeaturesUnderFaults$$
-RACE     ?= ./dedup/... ./kafkawire/... ./queen/... ./store/...
+# These packages have goroutines that share state, so the gate runs them with the race detector.
+RACE     ?= dedup kafkawire queen queen/budget queen/client store/internal/connpool \
+	$(addprefix kafkawire/internal/,coordinator fairshare fetchsession peerwatch sharesession) \
+	$(addprefix queen/internal/,catalog delivery groupcommit objectstore peerlink reader task writer)
+# The slowest packages start first, so that they do not run alone at the end.
+SLOWEST  := cmd/queen queen/internal/deliverymodel compat/upgrade store $(addprefix queen/internal/blackbox/,consume write storage)
+NOT_RACE  = $(addprefix ./,$(SLOWEST) $(filter-out $(SLOWEST) $(RACE),$(patsubst queenmq/%,%,$(shell $(GO) list -tags long ./...))))
 
 # Test packages share one queen binary and one PostgreSQL, instead of each making its own.
 BUILD_TEST_BINARY := $(GO) build -buildvcs=false -ldflags=-w -o bin/test/queen ./cmd/queen
 TEST_BINARY := QUEEN_BINARY='$(or $(QUEEN_BINARY),$(CURDIR)/bin/test/queen)'
 WITH_SERVER := $(GO) run ./store/storetest/internal/withserver
-# compat/internal/tiers decides which tests run when.
-TIERS := GO='$(GO)' $(TEST_BINARY) $(WITH_SERVER) $(GO) run ./compat/internal/tiers/run
+GO_TEST := $(TEST_BINARY) $(WITH_SERVER) $(GO) test
 TEST_TOOLS := postgresql pgbouncer kcat jq curl openssl python3
-CHECK_TOOLS := $(TEST_TOOLS) gcc node npm pytest venv chromium seaweedfs
+TAG_TOOLS = $(if $(findstring long,$(TAGS)),node npm pytest venv) $(if $(findstring release,$(TAGS)),chromium seaweedfs)
 # .ci/need installs some tools in bin, and Debian installs haproxy outside a user's PATH.
 export PATH := $(PATH):/usr/sbin:$(CURDIR)/bin/etcd/bin:$(CURDIR)/bin/seaweedfs/bin
 LINTER := $(CURDIR)/bin/golangci-lint/bin/golangci-lint
@@ -58,14 +62,11 @@ run: build ## Start a broker with embedded PostgreSQL (ARGS='--kafka-addr …')
 build: ## Compile bin/queen
 	@$(GO) build -buildvcs=false -ldflags '-X main.version=$(VERSION) -X main.commit=$(COMMIT)' -o bin/queen ./cmd/queen
 
-# A selection runs whatever it names, in any tier.
-SELECTION = $(or $(filter-out ./...,$(PKG)),$(TAGS),$(findstring -run,$(ARGS)),$(findstring -bench,$(ARGS)))
-
 .PHONY: test
-test: ## Run the quick tests, installing missing tools first; or a selection (PKG=./store/... ARGS='-run Name' TAGS=long,external)
-	@.ci/need $(TEST_TOOLS) $(if $(findstring long,$(TAGS)),node npm pytest venv) $(if $(findstring external,$(TAGS)),chromium seaweedfs)
+test: ## Run the quick tests, installing missing tools first; or a selection (PKG=./store/... ARGS='-run Name' TAGS=long,release)
+	@.ci/need $(TEST_TOOLS) $(TAG_TOOLS)
 	@$(BUILD_TEST_BINARY)
-	$(if $(SELECTION),$(TEST_BINARY) $(WITH_SERVER) $(GO) test $(TESTFLAGS) -tags '$(TAGS)' -skip '$(FAULT_TEST)' $(PKG),@$(TIERS) quick $(TESTFLAGS)) $(ARGS)
+	@$(GO_TEST) $(TESTFLAGS) -tags '$(TAGS)' -skip '$(FAULT_TEST)' $(PKG) $(ARGS)
 
 .PHONY: fmt
 fmt: ## Format all Go files
@@ -74,22 +75,14 @@ fmt: ## Format all Go files
 
 # No result comes from Go's cache, which misses what a test reads through other programs. The linters run
 # beside the fault test at a lower priority, and use the CPU while it waits.
-gate check release-check: export GOFLAGS += -count=1
+gate release-check: export GOFLAGS += -count=1
 
 .PHONY: gate
-gate: ## Run what CI runs: make test, the linters, the fault test, the gate's tests and one share of the rest
-	@$(MAKE) test
-	@.ci/need $(CHECK_TOOLS)
-	@$(MAKE) -j2 faults lint
-	@$(TIERS) gate $(TESTFLAGS)
-	@$(MAKE) share
-
-.PHONY: check
-check: ## Run the gate's checks and all shares; use after changing a migration or a lock
-	@.ci/need $(CHECK_TOOLS)
-	@$(BUILD_TEST_BINARY)
-	@$(MAKE) -j2 faults lint
-	@$(TIERS) check $(TESTFLAGS)
+gate: ## Run what CI runs: the quick and the long tests, some with the race detector, the fault test and the linters
+	@.ci/timed $(MAKE) test TAGS=long PKG='$(NOT_RACE)'
+	@.ci/timed $(MAKE) race
+	@.ci/need postgresql python3 venv node npm golangci-lint gcc
+	@.ci/timed $(MAKE) -j2 faults lint
 
 ##@ Packages
 
@@ -111,13 +104,13 @@ dist: ## Build archives, Debian packages and the Python and Node packages in dis
 .PHONY: install-test
 install-test: ## Test make install, the Debian package and the image of the last commit (root on Debian; BASE_IMAGES=pull uses the real base images)
 	@.ci/need postgresql kcat jq curl ip buildah debootstrap docker-compose
-	$(GO) test -count=1 -vet=off -v -timeout 60m -tags install -skip '^TestChart' ./cmd/queen/packaging $(ARGS)
+	$(GO) test -count=1 -vet=off -v -timeout 60m -tags install,long -skip '^TestChart' ./cmd/queen/packaging $(ARGS)
 
 .PHONY: helm-test
 helm-test: ## Install the Helm chart on a local Kubernetes API server, and run brokers from its pods (Linux; KUBERNETES=1.33.4)
 	@set -e; for version in $(KUBERNETES); do echo "Kubernetes $$version"; \
 		KUBERNETES_VERSION=$$version .ci/need postgresql kubernetes-helm kubernetes-server etcd; \
-		$(GO) test -count=1 -v -timeout 30m -tags install -run '^TestChart' ./cmd/queen/packaging $(ARGS); done
+		$(GO) test -count=1 -v -timeout 30m -tags install,long -run '^TestChart' ./cmd/queen/packaging $(ARGS); done
 
 ##@ Development
 
@@ -126,22 +119,20 @@ lint: ## Run the checks that start no broker: formatting, linters and go.mod
 	@.ci/need golangci-lint gcc
 	GO='$(GO)' LINTER='$(LINTER)' nice .ci/lint
 
-.PHONY: share
-share: ## Run one share of the tests that the gate takes in turn (SHARE=3; by default, the commit chooses)
-	@.ci/need $(CHECK_TOOLS)
-	@$(BUILD_TEST_BINARY)
-	@$(TIERS) share '$(or $(SHARE),commit)' $(TESTFLAGS) $(ARGS)
-
+# The race detector changes allocations and timing, so files with the constraint !race run without it.
 .PHONY: race
-race: ## Run the tests of some packages, including the long ones, with the race detector (RACE=./queen/client)
-	@.ci/need $(CHECK_TOOLS)
+race: ## Run the quick and long tests of some packages with the race detector (RACE='queen/client dedup')
+	@.ci/need $(TEST_TOOLS) gcc
 	@$(BUILD_TEST_BINARY)
-	$(TEST_BINARY) $(WITH_SERVER) $(GO) test -race $(TESTFLAGS) -tags long,external $(RACE) $(ARGS)
+	@$(GO_TEST) -race $(TESTFLAGS) -tags long $(addprefix ./,$(RACE)) $(ARGS)
+	@files=$$(grep -l '^//go:build.*!race' $(addsuffix /*_test.go,$(RACE))) || exit 0; \
+		$(GO_TEST) $(TESTFLAGS) -tags long -run "^($$(sed -n 's/^func \(Test[^(]*\).*/\1/p' $$files | paste -sd '|' -))$$" $$(dirname $$files | sort -u | sed 's|^|./|')
 
 .PHONY: fuzz
 fuzz: ## Run each fuzz target (FUZZTIME=10s)
 	@.ci/need postgresql
-	@$(TIERS) fuzz $(or $(FUZZTIME),10s)
+	@git grep -o '^func Fuzz[A-Za-z0-9_]*' -- '*_test.go' | sed 's|/[^/]*:func | |' | while read -r package name; do \
+		$(GO) test -vet=off -tags long -run '^$$' -fuzz "^$$name$$" -fuzztime $(or $(FUZZTIME),10s) "./$$package" </dev/null || exit 1; done
 
 .PHONY: build-macos
 build-macos: ## Check that all packages compile for macOS
@@ -150,21 +141,21 @@ build-macos: ## Check that all packages compile for macOS
 .PHONY: golden
 golden: ## Regenerate golden files and the manual's tables; review with git diff
 	@.ci/need postgresql jq curl
-	$(GO) test -tags long -run '^TestManualLists' ./compat/manual -update
-	$(GO) test $$(grep -rl --include='*_test.go' --exclude-dir=compat 'Bool("update"' . | xargs -n1 dirname | sort -u) -update
+	$(GO) test -tags long,release -run '^TestManualLists' ./compat/manual -update
+	$(GO) test -tags long $$(grep -rl --include='*_test.go' --exclude-dir=compat 'Bool("update"' . | xargs -n1 dirname | sort -u) -update
 
 .PHONY: manual-test
 manual-test: ## Run the examples of each page of the manual on a broker of its own (PAGE=jobs)
 	@.ci/need $(TEST_TOOLS) node npm venv
 	@$(BUILD_TEST_BINARY)
-	$(TEST_BINARY) $(GO) test -count=1 $(TESTFLAGS) -tags long -run '^TestManualExamplesPrintWhatTheyShow$$/^$(PAGE)$(if $(filter production%,$(PAGE)),|^TestManualProduction)' ./compat/manual
+	$(TEST_BINARY) $(GO) test -count=1 $(TESTFLAGS) -tags long,release -run '^TestManualExamplesPrintWhatTheyShow$$/^$(PAGE)$(if $(filter production%,$(PAGE)),|^TestManualProduction)' ./compat/manual
 
 .PHONY: bench
 bench: build ## Run a measurement, or show how (NAME=report ARGS='-tables small' AGAINST=main; NAME=go PKG=./dedup)
 	@GO='$(GO)' compat/report/bench.sh $(NAME) $(ARGS)
 
 .PHONY: release-check
-release-check: ## Check a release's commit beyond the gate, in under 90 minutes (RELEASE_STEPS='clients helm')
+release-check: ## Check a release's commit beyond the gate (RELEASE_STEPS='clients helm')
 	@.ci/release-check $(RELEASE_STEPS)
 
 ##@ Compatibility
@@ -172,31 +163,31 @@ release-check: ## Check a release's commit beyond the gate, in under 90 minutes 
 .PHONY: compat
 compat: ## Run the Kafka conformance suite against Queen or another broker (SEEDS=host:port)
 	@.ci/need postgresql kcat jq curl openssl
-	COMPAT_SEEDS=$(SEEDS) $(GO) test -count=1 -run '^TestSuite$$' ./compat
+	COMPAT_SEEDS=$(SEEDS) $(GO) test -count=1 -tags long -run '^TestSuite$$' ./compat
 
 .PHONY: compat-kafka
 compat-kafka: ## Run that suite against Apache Kafka, compare its responses with Queen's, and run its console tools
 	@.ci/need postgresql java maven
-	$(GO) test -count=1 -p 1 -timeout 20m -tags clients ./compat/kafkanode ./compat/diff $(ARGS)
+	$(GO) test -count=1 -p 1 -timeout 20m -tags clients,long ./compat/kafkanode ./compat/diff $(ARGS)
 
 .PHONY: migrate-test
 migrate-test: ## Move topics, groups, Streams and Flink from Apache Kafka with queen mirror (ARGS='-run Flink')
 	@.ci/need postgresql kcat jdk maven
-	$(GO) test -count=1 -timeout 60m -tags clients ./compat/migrate $(ARGS)
+	$(GO) test -count=1 -timeout 60m -tags clients,long ./compat/migrate $(ARGS)
 
 .PHONY: clients
 clients: ## Test third-party clients, serializers and the Queen MQ SDK (CLIENTS='sarama kafkajs'; ARGS=-kafka runs them on Apache Kafka)
 	@.ci/need postgresql kcat jdk maven node npm venv gcc $(if $(ARGS)$(CLIENTS),,burrow)
 	$(GO) run ./compat/clients/run $(ARGS) $(CLIENTS)
-	$(if $(ARGS)$(CLIENTS),,$(GO) test -count=1 -timeout 20m -tags clients -run 'BearerToken|Burrow|Debezium|JobQueues|JavaAPI|ReplicasAreBrokers|Serializers' ./compat/clients)
-	$(if $(ARGS)$(CLIENTS),,$(GO) test -count=1 -tags clients -run JavaAvro ./queen/internal/registry/avro)
-	$(if $(ARGS)$(CLIENTS),,$(GO) test -count=1 -tags clients,long -run JUnit ./cmd/queen)
+	$(if $(ARGS)$(CLIENTS),,$(GO) test -count=1 -timeout 20m -tags clients,long -run 'BearerToken|Burrow|Debezium|JobQueues|JavaAPI|ReplicasAreBrokers|Serializers' ./compat/clients)
+	$(if $(ARGS)$(CLIENTS),,$(GO) test -count=1 -tags clients,long -run JavaAvro ./queen/internal/registry/avro)
+	$(if $(ARGS)$(CLIENTS),,$(GO) test -count=1 -tags clients,long,release -run JUnit ./cmd/queen)
 
 .PHONY: postgres-majors
 postgres-majors: ## Run the tests on each supported PostgreSQL version (MAJORS='14 18' PKG=./store ARGS='-run Name')
 	@.ci/need pgbouncer kcat jq curl node pytest venv
 	@$(BUILD_TEST_BINARY)
-	$(TEST_BINARY) $(GO) run ./compat/pgmajors/run -majors '$(MAJORS)' -- $(WITH_SERVER) $(GO) test -count=1 $(TESTFLAGS) -tags long $(ARGS) \
+	$(TEST_BINARY) $(GO) run ./compat/pgmajors/run -majors '$(MAJORS)' -- $(WITH_SERVER) $(GO) test -count=1 $(TESTFLAGS) -tags long,release $(ARGS) \
 		$(if $(filter ./...,$(PKG)),./store/... ./queen/... ./kafkawire ./cmd/queen,$(PKG))
 
 .PHONY: kafka
@@ -211,27 +202,27 @@ kafka: ## Start a local Apache Kafka node
 faults: ## Run all features with each fault once
 	@.ci/need postgresql python3 venv node
 	@$(BUILD_TEST_BINARY)
-	$(TEST_BINARY) $(GO) test -count=1 -vet=off -timeout 20m -run '$(FAULT_TEST)' ./compat/chaos $(ARGS)
+	$(TEST_BINARY) $(GO) test -count=1 -vet=off -timeout 20m -tags long -run '$(FAULT_TEST)' ./compat/chaos $(ARGS)
 
 .PHONY: faults-race
 faults-race: ## The same with the race detector in the brokers, and without an object store
 	@.ci/need postgresql gcc python3 venv node
 	@$(GO) build -buildvcs=false -race -o bin/race/queen ./cmd/queen
-	QUEEN_BINARY='$(CURDIR)/bin/race/queen' CHAOS_STORAGE=database $(GO) test -count=1 -vet=off -timeout 20m -run '$(FAULT_TEST)' ./compat/chaos $(ARGS)
+	QUEEN_BINARY='$(CURDIR)/bin/race/queen' CHAOS_STORAGE=database $(GO) test -count=1 -vet=off -timeout 20m -tags long -run '$(FAULT_TEST)' ./compat/chaos $(ARGS)
 
 .PHONY: chaos
 chaos: ## Run all features at once under faults, for CHAOS_TIME per seed (CHAOS_TIME=10m CHAOS_SEED=1,2,3)
 	@.ci/need postgresql python3 venv node
-	CHAOS_TIME=$(or $(CHAOS_TIME),10m) CHAOS_SEED=$(CHAOS_SEED) $(GO) test -count=1 -v -timeout 24h -run '$(FAULT_TEST)' ./compat/chaos
+	CHAOS_TIME=$(or $(CHAOS_TIME),10m) CHAOS_SEED=$(CHAOS_SEED) $(GO) test -count=1 -v -timeout 24h -tags long -run '$(FAULT_TEST)' ./compat/chaos
 
 .PHONY: client-faults
 client-faults: ## Run third-party Kafka clients on three brokers under faults (CLIENTS='java kafkajs' SETUPS=balancer FAULTS=kill; SETUPS=kafka uses Apache Kafka)
 	@.ci/need postgresql jdk maven node npm venv gcc
 	@$(if $(QUEEN_BINARY),,$(BUILD_TEST_BINARY))
-	$(TEST_BINARY) $(GO) test -count=1 -vet=off -v -timeout 2h -parallel $(CPUS) -tags clients -run '^TestStockClients' ./compat/clientfaults $(ARGS)
+	$(TEST_BINARY) $(GO) test -count=1 -vet=off -v -timeout 2h -parallel $(CPUS) -tags clients,long -run '^TestStockClients' ./compat/clientfaults $(ARGS)
 
 .PHONY: client-faults-short
-client-faults-short: ## The part of it that one of the gate's shares runs
+client-faults-short: ## The part of it that the release check runs
 	@$(MAKE) client-faults CLIENTS='java librdkafka acks-0 kafkajs' SETUPS='direct balancer' FAULTS='freeze-kill postgres-down stall-short'
 
 CLUSTER_TOOLS := postgresql patroni pgbackrest haproxy etcd
@@ -247,17 +238,17 @@ cluster: build ## Start the Patroni cluster of cmd/queen/packaging/cluster on lo
 cluster-test: ## Run all features on that cluster through an upgrade and failovers, and recover it to a point in time (CLUSTER_ROUNDS=1)
 	@.ci/need $(CLUSTER_TOOLS) seaweedfs curl strace python3 venv node
 	@$(BUILD_TEST_BINARY)
-	$(TEST_BINARY) CLUSTER_ROUNDS=$(or $(CLUSTER_ROUNDS),1) $(GO) test -count=1 -v -timeout 24h -tags cluster -run '^TestCluster' ./compat/chaos $(ARGS)
+	$(TEST_BINARY) CLUSTER_ROUNDS=$(or $(CLUSTER_ROUNDS),1) $(GO) test -count=1 -v -timeout 24h -tags cluster,long,release -run '^TestCluster' ./compat/chaos $(ARGS)
 
 .PHONY: deploy-test
 deploy-test: ## Check that no group rebalances while brokers restart and one is killed (DEPLOY_GROUPS=50)
 	@.ci/need postgresql
-	DEPLOY_GROUPS=$(or $(DEPLOY_GROUPS),50) $(GO) test -tags soak,long -count=1 -v -timeout 20m -run 'SurviveADeploy$$' ./compat/e2e
+	DEPLOY_GROUPS=$(or $(DEPLOY_GROUPS),50) $(GO) test -tags soak,long,release -count=1 -v -timeout 20m -run 'SurviveADeploy$$' ./compat/e2e
 
 .PHONY: soak
 soak: ## Run all features across PostgreSQL's wraparound, and check that nothing keeps growing (SOAK_TIME=1h)
 	@.ci/need postgresql seaweedfs
-	SOAK_TIME=$(or $(SOAK_TIME),1h) $(GO) test -count=1 -vet=off -v -timeout 0 -tags soak ./compat/soak
+	SOAK_TIME=$(or $(SOAK_TIME),1h) $(GO) test -count=1 -vet=off -v -timeout 0 -tags soak,long ./compat/soak
 
 .PHONY: mutants
 mutants: ## Inject known bugs into the files changed since BASE, and check that a test catches each (BASE=main; MUTANTS=. runs all)

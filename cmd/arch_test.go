@@ -135,8 +135,8 @@ var layers = map[string][][]string{
 		{"connpool", "failover", "lineage", "pgbinary", "eventtrigger", "sqlfunc"},
 	},
 	"compat": {
-		{"cluster/run", "tiers/run"},
-		{"clientinstall", "cluster", "released", "suite", "tiers", "unusual"},
+		{"cluster/run"},
+		{"clientinstall", "cluster", "released", "suite", "unusual"},
 	},
 	"store/localpg": {
 		{"dircache", "diskguard", "tempdir", "writeback"},
@@ -253,7 +253,7 @@ func TestOnlyQueenCompatImportsCompat(t *testing.T) {
 // its external tests is then compiled again too. For a service of the engine, that is most of the product.
 func TestTestsDoNotRecompileTheEngine(t *testing.T) {
 	t.Parallel()
-	out, err := exec.CommandContext(t.Context(), "go", "list", "-tags", "long", "-test", "-deps", "-f", "{{.ImportPath}}", module+"...").Output()
+	out, err := exec.CommandContext(t.Context(), "go", "list", "-tags", "long,release", "-test", "-deps", "-f", "{{.ImportPath}}", module+"...").Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}

@@ -12,7 +12,7 @@ import (
 
 // make lint compiles the files that its build tags select on Linux, and make build-macos compiles the
 // packages for macOS without their tests.
-func TestEveryGoFileIsCompiledByMakeCheck(t *testing.T) {
+func TestEveryGoFileIsCompiledByACheck(t *testing.T) {
 	t.Parallel()
 	config, err := os.ReadFile("../.golangci.yml")
 	if err != nil {
@@ -34,7 +34,7 @@ func TestEveryGoFileIsCompiledByMakeCheck(t *testing.T) {
 			t.Fatal(err)
 		}
 		if !compiled {
-			t.Errorf("make check does not compile %s: add its build tag to .golangci.yml", path)
+			t.Errorf("make lint does not compile %s: add its build tag to .golangci.yml", path)
 		}
 	}
 }

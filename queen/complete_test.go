@@ -27,7 +27,7 @@ type counter struct {
 func newCounter(t *testing.T, s *storetest.Server, cfg store.Config) counter {
 	t.Helper()
 	enginetest.Psql(t, s, `CREATE TABLE public.effects (id text)`)
-	return counter{enginetest.Open(t, storetest.OpenConfig(t, cfg)), t, cfg.Schema}
+	return counter{enginetest.Open(t, storetest.OpenConfig(t, cfg)).StartTasks("receipts", "lock_expiry"), t, cfg.Schema}
 }
 
 // pop waits for a job, also through an outage.
@@ -133,6 +133,6 @@ func TestCompleteMakesItsCommitDurable(t *testing.T) {
 	enginetest.CrashAfter(t, s, func() {
 		c.attempt(s.URL+" synchronous_commit=off", p, "COMMIT; SELECT 1 / (current_setting('synchronous_commit') = 'off')::integer", "")
 	})
-	c.Broker = enginetest.Open(t, storetest.OpenConfig(t, cfg))
+	c.Broker = enginetest.Open(t, storetest.OpenConfig(t, cfg)).StartTasks("receipts", "lock_expiry")
 	c.wantFinished(s, "a")
 }

@@ -197,6 +197,8 @@ func TestNoWriteIsAcknowledgedWithoutTheStandby(t *testing.T) {
 		}
 	}
 	claimed := newStandbyFixture(t, e, "claim")
+	// The first pop decides the order of a group that a seek has created.
+	enginetest.PopBatch(t, e, queentype.PopRequest{Queue: claimed.name, Group: claimed.name, Batch: 1, AutoAck: true, Wait: time.Minute})
 
 	standby.Stop(t, "fast")
 	stop := cancelStandbyWaits(t, pool)

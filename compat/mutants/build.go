@@ -64,7 +64,7 @@ func (r *runner) compile(ctx context.Context, dir, target string, m mutant, chan
 			return err
 		}
 	}
-	return goTool(testProgram, m.pkg, "test", "-c", "-vet=off", "-tags", "long")
+	return goTool(testProgram, m.pkg, "test", "-c", "-vet=off", "-tags", "long,release")
 }
 
 // writeOverlay writes the changed files to dir, and returns the path of the list that go -overlay reads.

@@ -1,14 +1,13 @@
 package main
 
 import (
+	"go/build"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
-
-	"queenmq/compat/internal/tiers"
 )
 
 const root = "../.."
@@ -73,20 +72,16 @@ func TestAMutantDependsOnItsCodeTestAndDefinition(t *testing.T) {
 	}
 }
 
-// The gate gives up no mutant: it always runs the test that catches each.
+// A known bug should fail the commit that brings it back, not the release.
 func TestTheGateRunsTheTestOfEveryMutant(t *testing.T) {
 	t.Parallel()
-	tests, err := tiers.Load(os.DirFS(root))
-	if err != nil {
-		t.Fatal(err)
-	}
+	gate := build.Default
+	gate.GOOS, gate.BuildTags = "linux", []string{"long"}
 	for _, m := range mutants {
-		topLevel, _, _ := strings.Cut(m.test, "/")
-		selects := regexp.MustCompile(topLevel)
-		for _, test := range tests {
-			isFaultTest := test.Name == "TestAllFeaturesUnderFaults" // make faults
-			if "./"+test.Package == m.pkg && test.Tier > tiers.Gate && !isFaultTest && selects.MatchString(test.Name) {
-				t.Errorf("%s: add //tier:gate to %s, or name a test that the gate always runs", m.name, test.Name)
+		files, _ := m.testFiles(root) // TestMutantsFit reports the error
+		for _, file := range files {
+			if compiled, err := gate.MatchFile(filepath.Split(filepath.Join(root, file))); err != nil || !compiled {
+				t.Errorf("%s: the gate does not run %s (%v); give it the tag long, or name another test", m.name, file, err)
 			}
 		}
 	}

@@ -41,8 +41,8 @@ extract_base() {
 # compare_go runs the benchmarks of both commits in turn.
 compare_go() {
 	extract_base
-	"$GO" test -tags long -c -o "$base/new.test" "$PKG"
-	"$GO" test -C "$base" -buildvcs=false -tags long -c -o "$base/old.test" "$PKG"
+	"$GO" test -tags long,release -c -o "$base/new.test" "$PKG"
+	"$GO" test -C "$base" -buildvcs=false -tags long,release -c -o "$base/old.test" "$PKG"
 	for _ in $(seq "${COUNT:-10}"); do
 		for version in old new; do
 			(cd "$PKG" && "$base/$version.test" -test.run '^$' -test.bench "${BENCH:-.}" -test.benchmem "$@" >>"$base/$version.txt")
@@ -58,7 +58,7 @@ report) report "$@" ;;
 go)
 	: "${PKG:?name a package, such as PKG=./dedup}"
 	.ci/need postgresql
-	if [ -n "${AGAINST:-}" ]; then compare_go "$@"; else "$GO" test -tags long -run '^$' -bench "${BENCH:-.}" "$PKG" "$@"; fi
+	if [ -n "${AGAINST:-}" ]; then compare_go "$@"; else "$GO" test -tags long,release -run '^$' -bench "${BENCH:-.}" "$PKG" "$@"; fi
 	;;
 list) usage ;;
 *)

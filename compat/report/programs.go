@@ -33,7 +33,7 @@ func (l *lab) figuresOf(ctx context.Context, env []string, name string, args ...
 // mirroring runs a test, because package migrate starts the mirror and MirrorMaker 2.
 func mirroring(ctx context.Context, l *lab) ([]figure, error) {
 	return l.figuresOf(ctx, []string{fmt.Sprint("MIRROR_ROUNDS=", l.rounds)},
-		"go", "test", "-count=1", "-v", "-vet=off", "-timeout=1h", "-tags=clients,bench", "-run=^TestMirrorRate$", "./compat/migrate")
+		"go", "test", "-count=1", "-v", "-vet=off", "-timeout=1h", "-tags=clients,bench,long", "-run=^TestMirrorRate$", "./compat/migrate")
 }
 
 // failovers runs one workload, because all of them together leave the servers short of CPU.

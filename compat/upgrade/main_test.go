@@ -76,11 +76,14 @@ func (r release) atLeast(name string) bool {
 	return index(r.name) >= index(name)
 }
 
-// forEachRelease runs a test with each release. With UPGRADE_FROM=newest, as in the gate, it takes only the newest.
+// everyRelease is set with the build tag release.
+var everyRelease bool
+
+// forEachRelease runs a test with each release, or in the gate with the newest.
 func forEachRelease(t *testing.T, test func(*testing.T, release)) {
 	t.Parallel()
 	selected := releases
-	if os.Getenv("UPGRADE_FROM") == "newest" {
+	if !everyRelease {
 		selected = releases[len(releases)-1:]
 	}
 	for _, r := range selected {

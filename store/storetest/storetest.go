@@ -30,8 +30,8 @@ var shared = sync.OnceValues(func() (*Server, error) {
 	dir, ok := syscall.Getenv("QUEEN_TEST_SERVER")
 	if !ok {
 		// Each new backend pays for the shared memory that it touches, and tests start thousands.
-		// Autovacuum would change plans and page counts at moments that no test chooses.
-		return startServer("max_connections=500", "shared_buffers=32MB", "max_wal_size=256MB", "shared_preload_libraries=plpgsql", "autovacuum_naptime=20d", "session_preload_libraries=auto_explain", "auto_explain.log_min_duration=100", "auto_explain.log_nested_statements=on", "log_min_messages=log")
+		// Autovacuum would change plans and page counts at moments that no test chooses. It stays on for queen doctor, but never wakes.
+		return startServer("max_connections=500", "shared_buffers=32MB", "max_wal_size=256MB", "shared_preload_libraries=plpgsql", "autovacuum_naptime=20d")
 	}
 	s := &Server{Dir: dir}
 	s.URL = s.databaseURL("postgres")

@@ -18,7 +18,7 @@ type TB interface {
 type Within time.Duration
 
 // byDefault allows for a busy machine.
-const byDefault = Within(20 * time.Second) // TEMP
+const byDefault = Within(2 * time.Minute)
 
 // Until repeats done until it returns true. It fails the test after two minutes.
 func Until(t TB, what string, done func() bool) {

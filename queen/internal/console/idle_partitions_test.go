@@ -35,6 +35,7 @@ func TestPagesSkipDeletedPartitions(t *testing.T) {
 		SELECT partitions_delete_idle(min(queue_id), array_agg(id), 900) FROM log_partitions`), deleted)))
 
 	v := visit(t, s.url)
+	s.broker.StartTasks("catalog")
 	poll.Until(t, "the broker knows", func() bool {
 		return must(s.engine.Queues(t.Context(), []queentype.QueueRef{{Name: "orders"}}))[0].Queue.FreeNumbers == deleted
 	})

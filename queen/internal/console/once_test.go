@@ -299,6 +299,7 @@ func TestAFormIsAppliedOnceAtTheStorageLimit(t *testing.T) {
 		check(put(t.Context(), key, 150<<10))
 	}
 	enginetest.Open(t, storetest.Open(t, s.db), func(c *queen.Config) { c.StorageBytesMax = 32 << 20 }).StartTasks("storage_limit")
+	s.broker.StartTasks("storage_limit")
 	poll.Until(t, "the refusal of writes", func() bool { return errors.Is(put(t.Context(), -1, 1), queentype.ErrStorageFull) })
 
 	v := visit(t, s.url)

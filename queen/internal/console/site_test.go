@@ -36,6 +36,7 @@ type site struct {
 	*Console
 	t        *testing.T
 	db       *store.DB
+	broker   *enginetest.Broker
 	kafka    net.Listener
 	issuer   *accesstest.Issuer
 	api      *httpapi.Server
@@ -60,11 +61,12 @@ func newSite(t *testing.T, db *store.DB, change ...func(*Console)) *site {
 	s := &site{t: t, db: db, kafka: must(net.Listen("tcp", "127.0.0.1:0")), issuer: accesstest.NewIssuer(t)}
 	log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelError}))
 	peer := must(kafkawire.NewPeerIdentity())
-	engine := enginetest.Open(t, db, func(c *queen.Config) {
+	s.broker = enginetest.Open(t, db, func(c *queen.Config) {
 		c.Log = log
 		c.Broker.Port, c.Broker.PeerAddr = int32(s.kafka.Addr().(*net.TCPAddr).Port), s.kafka.Addr().String()
 		c.Broker.Endpoints = &store.Endpoints{PeerKey: peer.Fingerprint()}
-	}).Engine
+	})
+	engine := s.broker.Engine
 	service := accesstest.Open(t, access.Config{DB: db, VerifyToken: s.issuer.Verifier(t).Verify})
 	kafka := must(kafkawire.New(t.Context(), kafkawire.Config{Engine: engine, Access: service, Peer: peer, Logger: log}))
 	cfg := Config{Engine: engine, Access: service, Groups: kafka, Topics: kafka.Topics(), Log: log, Version: queen.Version}

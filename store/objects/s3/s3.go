@@ -2,7 +2,7 @@
 //
 //	s3://BUCKET/PREFIX?endpoint=https://HOST:PORT&region=REGION&path-style=true
 //
-// Only the bucket is required. `make check` tests the package against SeaweedFS.
+// Only the bucket is required. The release check tests the package against SeaweedFS.
 package s3
 
 import (

@@ -60,7 +60,7 @@ func TestFailingTasksShowUntilTheyRecover(t *testing.T) {
 		$$BEGIN IF TG_OP IN (SELECT op FROM broken) THEN RAISE 'out of order'; END IF; RETURN NULL; END$$;
 		CREATE TRIGGER refuse AFTER INSERT OR UPDATE OR DELETE ON log_segments FOR EACH ROW EXECUTE FUNCTION refuse()`)
 	e := inprocess.Engine(t, queen.Config{DB: db, Registry: registry, MergeAfter: -1, RetentionEvery: 50 * time.Millisecond, CompactEvery: 50 * time.Millisecond},
-		"retention", "compaction", "task_report")
+		"retention", "compaction", "outbox", "timers", "task_report")
 	compacted := queentype.TopicOptions()
 	compacted.CleanupDelete, compacted.CleanupCompact, compacted.Configs = false, true, map[string]string{"segment.bytes": "14"}
 	compacted.DirtyRatioMin = 0

@@ -178,6 +178,7 @@ func TestCachedMetadataIsServedDuringAnOutage(t *testing.T) {
 		t.Error(err)
 	}
 	down.Store(false)
+	b.StartTasks("catalog")
 	poll.Until(t, "the deletion is noticed", func() bool {
 		got, err := b.Queues(t.Context(), []queentype.QueueRef{{Name: "deleted"}})
 		return err == nil && errors.Is(got[0].Err, queentype.ErrUnknownQueue)
@@ -187,7 +188,7 @@ func TestCachedMetadataIsServedDuringAnOutage(t *testing.T) {
 func TestADeletionEndsWaitingFetchesAtEveryBroker(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
-	a, b := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db))
+	a, b := enginetest.Open(t, db), enginetest.Open(t, storetest.Open(t, db)).StartTasks("catalog")
 	enginetest.CreateTopic(t, a, "t", 1)
 	var wg sync.WaitGroup
 	for _, e := range []*enginetest.Broker{a, b} {

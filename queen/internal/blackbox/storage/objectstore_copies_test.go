@@ -234,6 +234,7 @@ func TestMoveByLogicalReplication(t *testing.T) {
 	source.Must(store.Migrate(t.Context(), cfg))
 	enginetest.Query[string](t, storetest.OpenConfig(t, cfg), `SELECT push('q', to_json(1), 'd')::text`)
 	moved := source.at(url)
+	moved.StartTasks("outbox")
 	moved.await(`partition_info WHERE end_offset = 4`)
 	moved.Want(moved.Objects.Problem(), store.ErrStoreNotOwned)
 	moved.Must(moved.DB.AdoptObjectStore(t.Context(), moved.Store), moved.Objects.Check(t.Context()))

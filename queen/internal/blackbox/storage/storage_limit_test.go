@@ -37,7 +37,7 @@ type limited struct {
 }
 
 // limitTasks measure the storage, and free it.
-var limitTasks = []string{"storage_limit", "storage_vacuum", "storage_idle_groups", "retention", "trimming", "catalog"}
+var limitTasks = []string{"storage_limit", "storage_vacuum", "storage_idle_groups", "retention", "trimming", "catalog", "timers", "outbox"}
 
 func withLimit(bytes int64) func(*queen.Config) {
 	return func(c *queen.Config) { c.StorageBytesMax, c.RetentionEvery = bytes, 50*time.Millisecond }

@@ -161,7 +161,7 @@ func TestVerdictsAreThoseRecordedFromJava(t *testing.T) {
 	file, err := os.ReadFile(recordedFile)
 	recorded, current := strings.CutPrefix(string(file), digest(pairs))
 	if !current {
-		t.Fatalf("%s is not for these pairs (%v); run go test -tags clients -run JavaAvro -java.record", recordedFile, err)
+		t.Fatalf("%s is not for these pairs (%v); run go test -tags clients,long -run JavaAvro -java.record", recordedFile, err)
 	}
 	recorded = strings.ReplaceAll(recorded, "\n", "")
 	if yes, no := strings.Count(recorded, "y"), strings.Count(recorded, "n"); min(yes, no) < len(pairs)/3 {
