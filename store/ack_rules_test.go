@@ -133,3 +133,41 @@ func TestARuleForFailedJobsIsChangedInOnePlace(t *testing.T) {
 		c.inBothKinds(v.exhausted, exhaust)
 	}
 }
+
+func TestADeadLetterKeepsItsNumberOfDeliveries(t *testing.T) {
+	t.Parallel()
+	c := newRuleQueue(t)
+	// thirdDelivery returns the job twice, which counts no failure, and then lets end finish it.
+	thirdDelivery := func(end func(ruleJob, uuid.UUID)) func(ruleJob, uuid.UUID) {
+		return func(j ruleJob, lease uuid.UUID) {
+			for range 2 {
+				sending(nil, store.GivenBack)(j, lease)
+				lease = j.lease()
+			}
+			end(j, lease)
+			got := query[string](t, c.pool, `SELECT concat_ws(' ', deliveries, letter > 0) FROM job_state($1, $2, 0)`, j.Partition, j.Group)
+			if got != "3 t" {
+				t.Errorf("in an %s group, the deliveries and the presence of a letter are %q, want 3 t", j.kind, got)
+			}
+		}
+	}
+	const misleading = "not completed after 99 deliveries"
+	c.exec(`UPDATE queues SET retry_limit = 0, max_deliveries = 0`)
+	c.inBothKinds("dead 1 e1", thirdDelivery(sending(nil, store.Failed)))
+	c.inBothKinds("dead 0 "+misleading, thirdDelivery(func(j ruleJob, lease uuid.UUID) {
+		j.acked(store.CursorAck{
+			Group: j.Group, Partition: j.Partition, Lease: lease, FromConsumer: true,
+			Offsets: []int64{0}, Outcomes: []store.Outcome{store.Dead}, Reasons: []string{misleading},
+		})
+	}))
+	c.exec(`UPDATE queues SET hold_failed = true`)
+	c.inBothKinds("dead 1 held until its retention ended; last error: e1", thirdDelivery(func(j ruleJob, lease uuid.UUID) {
+		sending(nil, store.Failed)(j, lease)
+		c.exec(`SELECT holds_expire(id, $1, 1) FROM queues`, j.Partition)
+	}))
+
+	c.exec(`UPDATE dead_letters SET deliveries = NULL`) // as 0.8.0 stores them
+	if n := query[int](t, c.pool, `SELECT count(j.deliveries) FROM dead_letters l, job_state(l.partition_id, l.group_name, 0) j`); n != 0 {
+		t.Errorf("%d letters without a stored count report one", n)
+	}
+}

@@ -17,7 +17,7 @@ type Job struct {
 
 	State          string `json:"state"`             // waiting, running, retrying, held, finished or dead
 	Outcome        string `json:"outcome,omitempty"` // once finished: completed, canceled, replayed, discarded, expired, purged or skipped
-	Attempts       int    `json:"attempts"`          // deliveries; for a dead letter a lower bound, and 0 once finished
+	Attempts       int    `json:"attempts"`          // deliveries; 0 once finished, and for a dead letter of 0.8.0 or older
 	Failures       int    `json:"failures"`
 	LastError      string `json:"lastError,omitempty"`
 	FailedAt       *Time  `json:"failedAt,omitempty"` // its latest failure or expired lease, if that is known

@@ -53,7 +53,7 @@ type Job struct {
 	Result []byte
 	// ResultError says why the worker of a completed job could not store its result. Lists omit it.
 	ResultError string
-	// Attempts counts the deliveries. For a dead letter it is a lower bound, and for a finished job it is 0.
+	// Attempts counts the deliveries. It is 0 for a finished job, and for a dead letter that 0.8.0 or an older release has stored.
 	Attempts  int
 	Failures  int
 	LastError string    // the latest that a consumer reported, or that its lease expired

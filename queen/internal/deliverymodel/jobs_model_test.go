@@ -32,7 +32,7 @@ func (pr *progress) job(offset int64) job {
 		j = job{Offset: offset, State: queentype.JobFinished}
 		for _, l := range pr.q.letters {
 			if l.group == pr.g.name && l.p == pr.p && l.offset == offset && !l.hidden {
-				j = job{Offset: offset, State: queentype.JobDead, Attempts: l.failures, Failures: l.failures, LastError: l.lastError}
+				j = job{Offset: offset, State: queentype.JobDead, Attempts: l.deliveries, Failures: l.failures, LastError: l.lastError}
 			}
 		}
 		if j.State == queentype.JobFinished {

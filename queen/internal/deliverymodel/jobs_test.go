@@ -307,13 +307,11 @@ func (s *sequence) wantJob(pr *progress, offset int64, j *queentype.Job) {
 	s.t.Helper()
 	got, want := job{j.Offset, j.State, j.Attempts, j.Failures, j.LastError, j.Outcome, !j.NextRun.IsZero(), !j.LeaseEnd.IsZero()}, pr.job(offset)
 	if got.State == queentype.JobDead && want.State == queentype.JobDead {
-		want.Attempts = max(want.Attempts, 1)
-		_, _ = fmt.Sscanf(got.LastError, "not completed after %d deliveries", &want.Attempts) // no match leaves it
 		if strings.HasPrefix(got.LastError, "not completed after ") || strings.HasPrefix(got.LastError, "held until ") || got.LastError == "rejected by the consumer" {
 			_, got.LastError, _ = strings.Cut(got.LastError, "; last error: ")
 		}
 		if want.Failures == uncounted {
-			got.Attempts, got.Failures = want.Attempts, want.Failures
+			got.Failures = want.Failures
 		}
 	}
 	if reported, expired := withoutExpiry(got.LastError); expired {

@@ -115,10 +115,11 @@ type lease struct {
 }
 
 type letter struct {
-	group  string
-	p      *partition
-	offset int64
-	hidden bool // while it is replayed to its group
+	group      string
+	p          *partition
+	offset     int64
+	deliveries int
+	hidden     bool // while it is replayed to its group
 
 	failures  int
 	lastError string
@@ -246,7 +247,7 @@ func (pr *progress) finish(offset int64) {
 func (pr *progress) deadLetter(offset int64) {
 	pr.finish(offset)
 	r := pr.record(offset)
-	l := &letter{group: pr.g.name, p: pr.p, offset: offset, failures: r.failures, lastError: r.lastError}
+	l := &letter{group: pr.g.name, p: pr.p, offset: offset, deliveries: r.deliveries, failures: r.failures, lastError: r.lastError}
 	if pr.g.kind == share {
 		l.failures = uncounted
 	}

@@ -121,7 +121,9 @@ func jobDetails(j *api.Job) *table {
 	t.add("Offset", itoa(j.Offset))
 	t.add("Created", timeCell(j.CreatedAt))
 	if j.State != "finished" {
-		t.add("Attempts", itoa(j.Attempts))
+		if j.State != "dead" || j.Attempts > 0 { // an old dead letter has no count
+			t.add("Attempts", itoa(j.Attempts))
+		}
 		t.add("Failures", itoa(j.Failures))
 	}
 	switch j.State {

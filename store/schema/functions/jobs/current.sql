@@ -18,6 +18,7 @@ CREATE TABLE dead_letters (
     -- A letter that was replayed to its group is hidden, and keeps its segment. It is 'pending' until
     -- the group finishes the record, and then 'done' until it is purged.
     replay text,
+    deliveries bigint,  -- null in a letter of 0.8.0 or older
     CONSTRAINT dead_letters_pkey PRIMARY KEY (id)
 );
 CREATE INDEX dead_letters_done ON dead_letters (id) WHERE replay = 'done'::text;

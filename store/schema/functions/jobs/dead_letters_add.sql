@@ -18,7 +18,7 @@ DECLARE
     l        record;
 BEGIN
     FOR l IN SELECT x.* FROM jsonb_to_recordset(p_letters)
-                 AS x(queue bigint, partition bigint, "group" text, "offset" bigint, failures integer, reason text)
+                 AS x(queue bigint, partition bigint, "group" text, "offset" bigint, deliveries bigint, failures integer, reason text)
               ORDER BY x.partition, x."offset"
     LOOP
         IF (v_copied[1] = l.partition AND v_copied[2] >= l."offset") IS NOT TRUE THEN
@@ -41,8 +41,8 @@ BEGIN
             END LOOP;
             v_copied := ARRAY[l.partition, v_end];
         END IF;
-        INSERT INTO dead_letters (queue_id, partition_id, group_name, record_offset, segment_end, failures, reason, died_at, aborted)
-        VALUES (l.queue, l.partition, l."group", l."offset", v_end, l.failures, l.reason, clock_timestamp(),
+        INSERT INTO dead_letters (queue_id, partition_id, group_name, record_offset, segment_end, deliveries, failures, reason, died_at, aborted)
+        VALUES (l.queue, l.partition, l."group", l."offset", v_end, l.deliveries, l.failures, l.reason, clock_timestamp(),
                 aborted_transactions(l.partition, l."offset", l."offset"));
     END LOOP;
 END

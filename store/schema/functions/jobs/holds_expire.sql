@@ -17,7 +17,8 @@ DECLARE
 BEGIN
     PERFORM FROM share_partitions x WHERE x.partition_id = p_partition AND x.group_name = ANY (v_groups) ORDER BY x.group_name FOR UPDATE;
     PERFORM FROM cursors x WHERE x.partition_id = p_partition AND x.group_name = ANY (v_groups) ORDER BY x.group_name FOR NO KEY UPDATE;
-    SELECT jsonb_agg(jsonb_build_object('queue', p_queue, 'partition', p_partition, 'group', h.group_name, 'offset', h.record_offset, 'failures', h.failures,
+    SELECT jsonb_agg(jsonb_build_object('queue', p_queue, 'partition', p_partition, 'group', h.group_name, 'offset', h.record_offset,
+                                        'deliveries', h.deliveries, 'failures', h.failures,
                                         'reason', concat('held until its retention ended', '; last error: ' || NULLIF(h.last_error, ''))))
       INTO v_letters FROM partition_holds(p_partition, p_before, c_jobs) h WHERE h.group_name = ANY (v_groups);
     PERFORM dead_letters_add(v_letters);  -- first, so that the letter of a replayed job inherits its segment

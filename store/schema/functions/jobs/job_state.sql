@@ -1,6 +1,7 @@
 -- job_state returns the state of one message for a group. started_jobs lists the states of begun messages. A message that the group
 -- has yet to begin is waiting, and until is then the end of its partition's retry delay. Any other is dead if it has a dead
 -- letter, whose id is letter, and finished if not. That includes a deleted message, and one from before the group's start.
+-- deliveries is null for a finished message, and for a dead letter that 0.8.0 or an older release has stored.
 --
 -- Locks: none. It is stable, so that it reads from its caller's snapshot.
 -- Indexes: dead_letters_place and the primary keys.
@@ -25,8 +26,7 @@ BEGIN
           FROM (SELECT (SELECT x FROM cursors x WHERE x.partition_id = p_partition AND x.group_name = p_group) AS cursor OFFSET 0) c;
         RETURN;
     END IF;
-    -- A dead letter has its number of deliveries only in the text of letter_reason.
-    SELECT 'dead', GREATEST(1, l.failures, substring(l.reason FROM '^not completed after ([0-9]{1,9}) deliveries')::bigint), l.failures, l.reason, l.id, l.died_at
+    SELECT 'dead', l.deliveries, l.failures, l.reason, l.id, l.died_at
       INTO state, deliveries, failures, last_error, letter, failed_at
       FROM (SELECT x.* FROM dead_letters x WHERE x.partition_id = p_partition AND x.record_offset BETWEEN p_offset AND p_offset ORDER BY x.record_offset) l
      WHERE l.group_name = p_group AND l.replay IS NULL

@@ -44,7 +44,7 @@ BEGIN
             CONTINUE WHEN r.producer_id IS NOT NULL AND r.first_offset + i < r.log_start;
             v_letters := array_append(v_letters, jsonb_build_object(
                 'queue', r.queue_id, 'partition', s.partition_id, 'group', s.group_name, 'offset', r.first_offset + i,
-                'failures', COALESCE(r.failures, r.deliveries),
+                'deliveries', r.deliveries, 'failures', COALESCE(r.failures, r.deliveries),
                 'reason', letter_reason(r.reason, r.deliveries, NULL, r.error)));
         END LOOP;
     END LOOP;

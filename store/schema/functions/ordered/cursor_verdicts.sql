@@ -33,7 +33,7 @@ BEGIN
            jsonb_agg(jsonb_build_object('offset', a.o, 'failures', a.failures, 'error', COALESCE(NULLIF(a.reason, ''), a.last_error), 'held', a.verdict = 'hold'))
                FILTER (WHERE a.verdict = 'hold' OR a.verdict = 'redeliver' AND a.outcome = 'failed'),
            jsonb_agg(jsonb_build_object(
-               'queue', q.id, 'partition', c.partition_id, 'group', c.group_name, 'offset', a.o, 'failures', a.failures,
+               'queue', q.id, 'partition', c.partition_id, 'group', c.group_name, 'offset', a.o, 'deliveries', delivery_count(c, a.o), 'failures', a.failures,
                'reason', letter_reason(CASE WHEN a.outcome <> 'exhausted' THEN a.reason END, delivery_count(c, a.o), q.max_deliveries, a.last_error)))
                FILTER (WHERE a.verdict = 'dead_letter')
       INTO finished, dead, held, postponed, returned, wait_ms, failures, letters

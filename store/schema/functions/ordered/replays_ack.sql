@@ -77,7 +77,7 @@ BEGIN
         ELSIF a.verdict = 'dead_letter' THEN  -- the trigger inherit_replayed_segment ends the old letter
             v_dead := v_dead || a.o;
             v_letters := array_append(v_letters, jsonb_build_object(
-                'queue', q.id, 'partition', c.partition_id, 'group', c.group_name, 'offset', a.o, 'failures', a.failures,
+                'queue', q.id, 'partition', c.partition_id, 'group', c.group_name, 'offset', a.o, 'deliveries', a.deliveries, 'failures', a.failures,
                 'reason', letter_reason(CASE WHEN a.outcome <> 'exhausted' THEN a.reason END, a.deliveries, q.max_deliveries, a.last_error)));
         END IF;
     END LOOP;
