@@ -25,6 +25,8 @@ type Error struct {
 	RequestID string `json:"requestId,omitempty"`
 	// Cause refines some codes: login_required for forbidden, only_timers for unknown_queue, and id_held for unavailable.
 	Cause string `json:"cause,omitempty"`
+	// PendingTimer is set if a job was not found because a timer has yet to push it.
+	PendingTimer bool `json:"pendingTimer,omitempty"`
 	// Items is the array of results of a push in which an item failed, or of a batch ack in which every item failed.
 	Items json.RawMessage `json:"items,omitempty"`
 	// Warning says, with the code queue_exists, how the existing queue differs from the request.

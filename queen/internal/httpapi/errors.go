@@ -127,7 +127,8 @@ type problem struct {
 	allow  string // the Allow header, with 405
 	items  []byte // JSON array of per-item results, if an item of a push or every ack failed, or a pop failed after its acks
 
-	warning string // how an existing queue differs from the request
+	pendingTimer bool   // a timer has yet to push the job
+	warning      string // how an existing queue differs from the request
 }
 
 // Error implements error.
@@ -152,7 +153,7 @@ func problemOf(err error) *problem {
 		return badRequest(b.word(), b.Error())
 	}
 	row, _ := rowOf(err)
-	return &problem{status: row.status, word: row.word, cause: causeOf(err), text: textOf(err)}
+	return &problem{status: row.status, word: row.word, cause: causeOf(err), text: textOf(err), pendingTimer: errors.Is(err, queentype.ErrStillTimer)}
 }
 
 // loginRequirer is a denial of package access.

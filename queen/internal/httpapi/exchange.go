@@ -285,7 +285,8 @@ func (x *exchange) writeProblem(p *problem) {
 		x.write(registryProblem(p))
 		return
 	}
-	x.write(response{status: p.status, body: encode(api.Error{Message: p.text, Code: p.word, Cause: p.cause, RequestID: x.id, Items: p.items, Warning: p.warning})})
+	body := api.Error{Message: p.text, Code: p.word, Cause: p.cause, RequestID: x.id, PendingTimer: p.pendingTimer, Items: p.items, Warning: p.warning}
+	x.write(response{status: p.status, body: encode(body)})
 }
 
 // recovered logs a handler's panic and responds with 500, if the response has not started.

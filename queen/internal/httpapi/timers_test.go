@@ -79,6 +79,7 @@ func TestJobThatWaitsAsATimerIsPointedTo(t *testing.T) {
 	const pointer = "a timer will push it at 2099-01-02T00:00:00Z (to see it, run: queen timer show q 'a b'; to stop it for all groups, run: queen timer cancel q 'a b')"
 	want("GET jobs/q/job-1", 404, pointer) // the queue does not exist yet
 	want("GET jobs/q/job-1", 404, "only_timers")
+	want("GET jobs/q/job-1", 404, `"pendingTimer":true`)
 	s.send("", `POST push {"items":[{"queue":"q","payload":1,"transactionId":"job-2"}]}`, 201)
 	want("GET jobs/q/job-1", 404, pointer)
 	want("GET jobs/q/a%20b", 404, pointer)

@@ -13,7 +13,6 @@ import { delayTimer, delayTimers } from "./message.js";
 
 const WAIT_MAX_MS = 30_000; // of one request, so that a proxy's limit or a silent connection costs little
 const DELAYED_PAUSE_MS = 500;
-const STILL_TIMER = "a timer will push it"; // in the broker's error for a job that it has not found
 
 export class JobControl {
   #producer;
@@ -72,7 +71,7 @@ export class JobControl {
       if (status) return status;
       const absent = /** @type {BrokerError} */ (response);
       // Only the broker can find a named timer by its id, so it does the waiting.
-      if (left() > 0 && absent.message.includes(STILL_TIMER)) {
+      if (left() > 0 && absent.body.pendingTimer) {
         if (waits) await sleep(Math.min(DELAYED_PAUSE_MS, left()));
         waits = true;
         continue;

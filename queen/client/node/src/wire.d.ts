@@ -61,6 +61,7 @@ export interface Result {
   error?: string;
   code?: string;
   warning?: string;
+  pendingTimer?: boolean;
   items?: Result[];
   success?: boolean;
   canceled?: boolean;

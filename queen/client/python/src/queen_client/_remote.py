@@ -26,7 +26,6 @@ WAIT_MAX = 20.0  # of one request, in seconds; a proxy may cut off a longer one
 WAIT_PAUSE = 0.25  # after a request that has not waited
 
 ENDED = ("finished", "dead")
-STILL_TIMER = "a timer will push it"  # in the broker's error for a job that it has not found
 
 Results = list[Pushed | QueenError]
 Query = dict[str, str | int | None]
@@ -136,7 +135,7 @@ class Remote:
             return _delayed_status(queue, id, timer)
         job = self._stored(queue, id, query, deadline, waits)  # its timer may have fired between the two requests
         # Only the broker can find a named timer by its id, so it does the waiting.
-        while isinstance(job, BrokerError) and STILL_TIMER in str(job) and time.monotonic() < deadline:
+        while isinstance(job, BrokerError) and job.body.get("pendingTimer") and time.monotonic() < deadline:
             _pause_before(deadline)
             job = self._stored(queue, id, query, deadline, waits=True)
         if isinstance(job, JobStatus):
