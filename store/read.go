@@ -24,12 +24,17 @@ type SegmentRow struct {
 	// why they could not be resolved.
 	Loaded  bool
 	LoadErr error
+	// NoReadAhead passes ReadSpan.NoReadAhead to the ObjectLoader.
+	NoReadAhead bool
 }
 
 // ReadSpan asks Read for a partition's segments from an offset on.
 type ReadSpan struct {
 	Partition, Offset int64
 	MaxBytes          int
+	// NoReadAhead says that the caller needs no following segments. Reading those from the object store would delay
+	// the reads that are needed.
+	NoReadAhead bool
 }
 
 // SpanRead is the result for one ReadSpan.
@@ -86,7 +91,7 @@ func (db *DB) querySpans(ctx context.Context, spans []ReadSpan, bytesMax int, co
 		{"partitions", parts}, {"offsets", offsets}, {"sizes", sizes}, {"bytes_max", int64(bytesMax)}, {"committed", committed},
 	})...)
 	if err == nil {
-		err = collectSpans(rows, reads)
+		err = collectSpans(rows, spans, reads)
 	}
 	if err := db.callError(segmentReadSQL, conn.Conn(), err); err != nil {
 		return nil, err
@@ -99,7 +104,7 @@ func (db *DB) querySpans(ctx context.Context, spans []ReadSpan, bytesMax int, co
 }
 
 // collectSpans distributes the rows of the statement segment_read to reads.
-func collectSpans(rows pgx.Rows, reads []SpanRead) error {
+func collectSpans(rows pgx.Rows, spans []ReadSpan, reads []SpanRead) error {
 	var (
 		i                             int
 		part                          int64
@@ -126,7 +131,7 @@ func collectSpans(rows pgx.Rows, reads []SpanRead) error {
 		}
 		r.Segments = append(r.Segments, SegmentRow{
 			Partition: part, Base: *base, End: *end, CreatedAt: *created, MaxTimestamp: *maxTS,
-			Epoch: *epoch, Records: *records, Size: *size, Header: header, Data: data.b,
+			Epoch: *epoch, Records: *records, Size: *size, Header: header, Data: data.b, NoReadAhead: spans[i-1].NoReadAhead,
 		})
 		return nil
 	})

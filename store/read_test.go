@@ -108,24 +108,24 @@ func TestReadBoundsBytesAndReturnsFirstWhole(t *testing.T) {
 		}
 	}
 	const much = 1 << 20
-	check(ends(much, store.ReadSpan{p[0], 0, much}), []int64{9, 14, 15, 16})
-	check(ends(much, store.ReadSpan{p[0], 9, much}), []int64{9, 14, 15, 16}) // the last offset of a segment
-	check(ends(much, store.ReadSpan{p[0], 10, much}), []int64{14, 15, 16})
-	check(ends(much, store.ReadSpan{p[0], 17, much}), nil) // at the end
-	check(ends(much, store.ReadSpan{p[0], 0, 1}), []int64{9})
-	check(ends(much, store.ReadSpan{p[0], 0, 3199}), []int64{9, 14})
-	check(ends(much, store.ReadSpan{p[0], 0, 3200}), []int64{9, 14, 15})
-	check(ends(1, store.ReadSpan{p[0], 0, much}), []int64{9})
-	check(ends(1, store.ReadSpan{p[2], 0, much}, store.ReadSpan{p[0], 0, much}, store.ReadSpan{p[1], 0, much}), nil, []int64{9}, nil)
-	check(ends(300, store.ReadSpan{p[0], 14, 200}, store.ReadSpan{p[1], 10, much}), []int64{14, 15}, []int64{14})
-	check(ends(much, store.ReadSpan{missing, 0, much}, store.ReadSpan{p[1], 16, much}, store.ReadSpan{p[1], 16, much}), nil, []int64{16}, []int64{16})
+	check(ends(much, store.ReadSpan{p[0], 0, much, false}), []int64{9, 14, 15, 16})
+	check(ends(much, store.ReadSpan{p[0], 9, much, false}), []int64{9, 14, 15, 16}) // the last offset of a segment
+	check(ends(much, store.ReadSpan{p[0], 10, much, false}), []int64{14, 15, 16})
+	check(ends(much, store.ReadSpan{p[0], 17, much, false}), nil) // at the end
+	check(ends(much, store.ReadSpan{p[0], 0, 1, false}), []int64{9})
+	check(ends(much, store.ReadSpan{p[0], 0, 3199, false}), []int64{9, 14})
+	check(ends(much, store.ReadSpan{p[0], 0, 3200, false}), []int64{9, 14, 15})
+	check(ends(1, store.ReadSpan{p[0], 0, much, false}), []int64{9})
+	check(ends(1, store.ReadSpan{p[2], 0, much, false}, store.ReadSpan{p[0], 0, much, false}, store.ReadSpan{p[1], 0, much, false}), nil, []int64{9}, nil)
+	check(ends(300, store.ReadSpan{p[0], 14, 200, false}, store.ReadSpan{p[1], 10, much, false}), []int64{14, 15}, []int64{14})
+	check(ends(much, store.ReadSpan{missing, 0, much, false}, store.ReadSpan{p[1], 16, much, false}, store.ReadSpan{p[1], 16, much, false}), nil, []int64{16}, []int64{16})
 	check(ends(much))
 
 	if _, err := pool.Exec(t.Context(), `UPDATE log_partitions SET start_offset = 12 WHERE id = $1`, p[0]); err != nil {
 		t.Fatal(err)
 	}
-	check(ends(much, store.ReadSpan{p[0], 11, much}, store.ReadSpan{p[0], 12, much}), nil, []int64{14, 15, 16})
-	reads, err := db.Read(t.Context(), []store.ReadSpan{{p[0], 3, 1}, {p[3], 0, 1}}, 1, false)
+	check(ends(much, store.ReadSpan{p[0], 11, much, false}, store.ReadSpan{p[0], 12, much, false}), nil, []int64{14, 15, 16})
+	reads, err := db.Read(t.Context(), []store.ReadSpan{{p[0], 3, 1, false}, {p[3], 0, 1}}, 1, false)
 	if err != nil || reads[0].LogStart != 12 || reads[0].NextOffset != 17 || reads[0].LastStable != 17 || reads[1].LogStart != 0 || reads[1].NextOffset != 0 {
 		t.Errorf("marks are %+v, %v", reads, err)
 	}

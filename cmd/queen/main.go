@@ -81,14 +81,13 @@ func runProcess() int {
 		exit()
 	})
 	defer release()
-	ctx = command.OnService(hooks.Attach(ctx), func() { catchServiceSignals(signals) })
-	return run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
+	env := newEnv(ctx, os.Stdin, os.Stdout, os.Stderr)
+	env.ExitHooks, env.OnService = &hooks, func() { catchServiceSignals(signals) }
+	return command.Run(env, &commandLine{}, os.Args[1:])
 }
 
-// run executes a command line and returns the exit code. Tests call it instead of main.
-func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
-	env := &command.Env{Ctx: ctx, Stdin: stdin, Stdout: stdout, Stderr: stderr, Terminal: terminal.Is(stdout), Version: version}
-	return command.Run(env, &commandLine{}, args)
+func newEnv(ctx context.Context, stdin io.Reader, stdout, stderr io.Writer) *command.Env {
+	return &command.Env{Ctx: ctx, Stdin: stdin, Stdout: stdout, Stderr: stderr, Terminal: terminal.Is(stdout), Version: version}
 }
 
 // newLog returns the logger. Logs go to stderr because stdout carries command output. The

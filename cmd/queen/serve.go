@@ -208,7 +208,7 @@ func (c *serveCommand) start(env *command.Env) (_ *broker.Broker, err error) {
 
 // Run serves until the process receives a signal or a component fails.
 func (c *serveCommand) Run(env *command.Env) error {
-	command.BecomeService(env.Ctx)
+	env.BecomeService()
 	if os.Getenv("GOGC") == "" { // an explicit GOGC takes precedence
 		defer command.TuneGC()()
 	}

@@ -63,7 +63,7 @@ type Engine interface {
 
 	Timers(ctx context.Context, ops []queentype.TimerOp) ([]queentype.TimerResult, error)
 	Timer(ctx context.Context, queue, key string) (t queentype.PendingTimer, found bool, err error)
-	ListTimers(ctx context.Context, queue, after string, limit int, failing bool) (page []queentype.PendingTimer, more bool, err error)
+	ListTimers(ctx context.Context, queue, after string, limit int, failing bool, room *queentype.AnswerRoom) (page []queentype.PendingTimer, more bool, err error)
 	TimerQueues(ctx context.Context, keep func(queue string) bool) ([]string, error)
 	CountTimers(ctx context.Context, queues []string) ([]store.TimerCount, error)
 

@@ -23,11 +23,11 @@ func (c Caller) Timer(ctx context.Context, queue, key string) (t queentype.Pendi
 }
 
 // ListTimers is timer.Scheduler.ListTimers.
-func (c Caller) ListTimers(ctx context.Context, queue, after string, limit int, failing bool) (page []queentype.PendingTimer, more bool, err error) {
+func (c Caller) ListTimers(ctx context.Context, queue, after string, limit int, failing bool, room *queentype.AnswerRoom) (page []queentype.PendingTimer, more bool, err error) {
 	if err := c.Require(ReadQueue, queue, ""); err != nil {
 		return nil, false, err
 	}
-	return c.engine.ListTimers(ctx, queue, after, limit, failing)
+	return c.engine.ListTimers(ctx, queue, after, limit, failing, room)
 }
 
 // CancelTimerAction returns the action that canceling a timer counts as. A writer may cancel any timer. A delayed job may also be

@@ -17,7 +17,6 @@ import (
 	"queenmq/queen/access"
 	"queenmq/queen/internal/registry"
 	"queenmq/queen/internal/registry/rest"
-	"queenmq/queen/internal/storagelimit"
 	"queenmq/queen/schemaregistry"
 )
 
@@ -137,7 +136,7 @@ func (b *Broker) open(ctx context.Context) error {
 		return err
 	}
 	// Before the servers start, because a waiting client would create its topic with the defaults.
-	if err := b.retryUnavailable(ctx, deadline, func() error { return b.createDeclared(storagelimit.Exempt(ctx)) }); err != nil {
+	if err := b.retryUnavailable(ctx, deadline, func() error { return b.createDeclared(ctx) }); err != nil {
 		return err
 	}
 	b.registry = registry.New(db, b.access, b.log)

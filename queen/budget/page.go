@@ -1,7 +1,5 @@
 package budget
 
-import "context"
-
 // Page limits the bytes of one page of a list whose rows have no small limit. It is not safe for
 // concurrent use. A Page with only Limit set reserves nothing.
 type Page struct {
@@ -18,17 +16,11 @@ type Page struct {
 // RowOverhead stands for the fields of a row that have a fixed size.
 const RowOverhead = 128
 
-type reservationKey struct{}
-
-// WithReservation returns a context whose pages stay reserved in a after they are built. The caller
-// releases a when it has sent the response, and builds one page at a time.
-func WithReservation(ctx context.Context, a *Reservation) context.Context {
-	return context.WithValue(ctx, reservationKey{}, a)
-}
-
 // NewPage returns a page of up to limit bytes. It takes over the granted bytes, which the caller has acquired.
-func (b *Budget) NewPage(ctx context.Context, granted, limit int) *Page {
-	keep, _ := ctx.Value(reservationKey{}).(*Reservation)
+//
+// The page stays reserved in keep after it is built, unless that is nil. The owner of keep releases it when the
+// response is sent, and builds one page at a time.
+func (b *Budget) NewPage(granted, limit int, keep *Reservation) *Page {
 	return &Page{Limit: limit, budget: b, granted: granted, keep: keep}
 }
 
@@ -38,7 +30,7 @@ func (p *Page) Full() bool { return p.Used > 0 && p.Used >= p.Limit }
 // Rows returns how many rows of up to rowBytesMax to read next. It is at least 1.
 func (p *Page) Rows(rowBytesMax int) int { return max(1, (p.Limit-p.Used)/rowBytesMax) }
 
-// Close frees the memory for building the page. The reservation of its context keeps enough for the
+// Close frees the memory for building the page. Its reservation keeps enough for the
 // rows and their encoding. Call it exactly once.
 func (p *Page) Close() {
 	if p.budget == nil {

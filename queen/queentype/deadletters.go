@@ -17,6 +17,8 @@ type DeadQuery struct {
 	AfterID int64
 	// SkipCount makes a list return -1 as the total, which saves reading the later dead letters.
 	SkipCount bool
+	// Room is as in JobQuery.
+	Room *AnswerRoom
 }
 
 // DeadLetter is a message that a group rejected or failed too often.

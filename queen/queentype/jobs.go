@@ -81,6 +81,8 @@ type JobQuery struct {
 	Filter          // must be zero for waiting jobs
 	Cursor string   // empty, or Next of the previous page
 	Limit  int      // 0: 100; at most 1,000
+	// Room, if set, keeps the memory of the page reserved. The caller releases it when it has sent the page.
+	Room *AnswerRoom
 }
 
 // JobPage is a page of jobs, ordered by partition id and offset. Waiting jobs are ordered by partition number and offset.

@@ -16,6 +16,8 @@ type KVOp struct {
 	Prefix, After string   // getPrefix: keys that start with Prefix and sort after After
 	Limit         int      // getPrefix: maximum rows; 0 means KVPageDefault
 	KeysOnly      bool     // getPrefix
+	// Room is as in JobQuery, for a call that only reads. All its getPrefix operations must have the same.
+	Room *AnswerRoom
 
 	Value []byte // put, putIfAbsent: JSON text
 	// Expect is the version the key must have, or 0 if it must not exist. It is optional for
@@ -30,6 +32,8 @@ type KVOp struct {
 	Delta, Min, Max string
 	// Required rolls back the whole call or transaction if this operation does not apply.
 	Required bool
+	// IgnoreStorageLimit admits a call at the storage limit if all its operations set it. A transaction does not read it.
+	IgnoreStorageLimit bool
 }
 
 // KVKind is the type of a KVOp.

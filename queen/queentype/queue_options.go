@@ -224,6 +224,8 @@ type OptionsPatch struct {
 	Converting bool
 	// Validate returns the result without storing it.
 	Validate bool
+	// IgnoreStorageLimit is as in NewQueue.
+	IgnoreStorageLimit bool
 
 	DedupWindowSeconds *int
 	// WindowFrom is the origin of DedupWindowSeconds, if that is set. The default is

@@ -69,6 +69,8 @@ type NewQueue struct {
 	// AutoCreated marks a topic that a lookup created.
 	// A push with a partition name turns it into a queue, unless it has been written or configured.
 	AutoCreated bool
+	// IgnoreStorageLimit creates the queue even at the storage limit, where a broker must still be able to start.
+	IgnoreStorageLimit bool
 }
 
 // Partition describes a partition and its watermarks.

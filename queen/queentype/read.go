@@ -38,6 +38,8 @@ type FetchItem struct {
 	Partition string // empty: Default
 	Offset    int64
 	MaxBytes  int
+	// NoReadAhead is as in store.ReadSpan.
+	NoReadAhead bool
 }
 
 // FetchRequest reads messages by offset without committing offsets.

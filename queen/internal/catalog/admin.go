@@ -122,7 +122,7 @@ func (adm *Admin) CreateQueue(ctx context.Context, n queentype.NewQueue) (queent
 		return queentype.Queue{}, topicKeepsPartitionsError(n.Name)
 	}
 	var noSpace error
-	if !n.Validate {
+	if !n.Validate && !n.IgnoreStorageLimit {
 		noSpace = adm.storage.Admit(ctx, n.Name, n.Partitions*partitionBytes, nil)
 	}
 	if n.Validate || noSpace != nil { // an application that declares its topics at each start must still start

@@ -84,7 +84,7 @@ func (adm *Admin) tryConfigure(
 	if err != nil || p.Validate {
 		return c, err
 	}
-	if t.Queue.ID == 0 {
+	if t.Queue.ID == 0 && !request.IgnoreStorageLimit {
 		if err := adm.storage.Admit(ctx, name, 0, nil); err != nil {
 			return queentype.Configured{}, err
 		}

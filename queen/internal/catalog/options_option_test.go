@@ -14,7 +14,7 @@ import (
 func TestEveryOptionFieldHasARowAndAStoredForm(t *testing.T) {
 	t.Parallel()
 	rowless := []string{
-		"WindowFrom", "Configs", "CleanupDelete", "Merge", "Existing", "New", "Validate", "Level", "Seen", "Preset", "FromPreset", "AsTopic", "Converting",
+		"WindowFrom", "Configs", "CleanupDelete", "Merge", "Existing", "New", "Validate", "Level", "Seen", "Preset", "FromPreset", "AsTopic", "Converting", "IgnoreStorageLimit",
 		"DefaultBackoff", "DefaultDeliveries", "Intent", "Declare", "HoldChosen", "Declared", "CheckOrder", "Unordered", "KeyOrder",
 		"RateStarts", "RateSeconds", "PartitionRateStarts", "PartitionRateSeconds",
 	}

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"queenmq/queen/access"
-	"queenmq/queen/internal/storagelimit"
 	"queenmq/queen/queentype"
 )
 
@@ -158,9 +157,9 @@ func (r *request) storeOutcome(s submission) (err error) {
 }
 
 func (r *request) formsKV(ctx context.Context, op queentype.KVOp) (queentype.KVResult, error) {
-	ctx, cancel := context.WithTimeout(storagelimit.Exempt(ctx), formsTimeout)
+	ctx, cancel := context.WithTimeout(ctx, formsTimeout)
 	defer cancel()
-	op.NS = formsNamespace
+	op.NS, op.IgnoreStorageLimit = formsNamespace, true // the forms that free storage must work
 	answer, err := r.console.engine.KV(ctx, []queentype.KVOp{op})
 	if err != nil {
 		return queentype.KVResult{}, err

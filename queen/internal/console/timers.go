@@ -37,7 +37,7 @@ func (r *request) ReadsTimers(topic string) bool { return r.caller.Can(admin.Rea
 // listTimers also serves a name that has timers but is no topic yet.
 func (c *Console) listTimers(r *request) error {
 	name := r.Get("topic")
-	timers, more, err := r.caller.ListTimers(r.ctx, name, r.Get("after"), pageSize, r.Has("failing"))
+	timers, more, err := r.caller.ListTimers(r.ctx, name, r.Get("after"), pageSize, r.Has("failing"), nil)
 	if err != nil {
 		return err
 	}

@@ -23,7 +23,7 @@ func UntilFired(t *testing.T, e *Broker, queue string) {
 	ctx, cancel := ContextWithTimeout()
 	defer cancel()
 	for {
-		page, _, err := e.ListTimers(ctx, queue, "", 0, false)
+		page, _, err := e.ListTimers(ctx, queue, "", 0, false, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

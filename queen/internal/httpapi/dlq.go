@@ -83,8 +83,9 @@ func (s *Server) listDLQ(x *exchange) (response, error) {
 	if err := p.read(x); err != nil {
 		return response{}, err
 	}
-	ctx, cancel := x.pageContext()
+	ctx, cancel := x.context()
 	defer cancel()
+	p.q.Room = &x.responseMemory
 	letters, total, err := x.caller.DeadLetters(ctx, p.q)
 	if err != nil {
 		return response{}, err
@@ -139,8 +140,9 @@ func (s *Server) replayDLQ(x *exchange) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	ctx, cancel := x.pageContext()
+	ctx, cancel := x.context()
 	defer cancel()
+	p.q.Room = &x.responseMemory
 	if p.dryRun {
 		step, err := x.caller.SelectDeadLetters(ctx, admin.ReplayDeadLetters, p.q)
 		return okJSON(api.Replay{Success: true, Results: []api.ReplayResult{}, Remaining: &step.Matched, BulkPosition: bulkPosition(step, true)}), err

@@ -181,13 +181,6 @@ func (x *exchange) context() (context.Context, context.CancelFunc) {
 	return context.WithTimeoutCause(x.req.Context(), x.s.cfg.RequestTimeout, queentype.ErrTimedOut)
 }
 
-// pageContext is context for a call that returns a page of large rows. Their memory stays reserved
-// until the response is written.
-func (x *exchange) pageContext() (context.Context, context.CancelFunc) {
-	ctx, cancel := x.context()
-	return budget.WithReservation(ctx, &x.responseMemory), cancel
-}
-
 // pageBuffer starts the JSON of a response whose rows are reserved. Half of that memory is for their
 // encoding. A buffer that grew step by step would leave several times as much garbage.
 func (x *exchange) pageBuffer(start string) []byte {

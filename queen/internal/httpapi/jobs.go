@@ -35,8 +35,9 @@ func (s *Server) listJobs(x *exchange) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	ctx, cancel := x.pageContext()
+	ctx, cancel := x.context()
 	defer cancel()
+	q.Room = &x.responseMemory
 	page, err := x.caller.Jobs(ctx, q)
 	return okJSON(api.JobList{Jobs: convert(page.Jobs, apiJob), Total: page.Total, TotalCapped: page.TotalCapped, Next: page.Next, GroupPaused: page.Paused}), err
 }

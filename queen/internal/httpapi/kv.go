@@ -50,8 +50,13 @@ func (s *Server) kv(x *exchange) (response, error) {
 	}
 	got := queentype.KVAnswer{Lost: -1}
 	if len(ops) > 0 {
-		ctx, cancel := x.pageContext()
+		ctx, cancel := x.context()
 		defer cancel()
+		for i := range ops {
+			if ops[i].Op == queentype.KVGetPrefix {
+				ops[i].Room = &x.responseMemory
+			}
+		}
 		got, err = x.guard().KV(ctx, engineOps(ops))
 		if err != nil {
 			return response{}, err

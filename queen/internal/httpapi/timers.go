@@ -375,9 +375,9 @@ func (s *Server) listTimers(x *exchange) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	ctx, cancel := x.pageContext()
+	ctx, cancel := x.context()
 	defer cancel()
-	page, more, err := x.caller.ListTimers(ctx, x.names.queue, after, limit, failing)
+	page, more, err := x.caller.ListTimers(ctx, x.names.queue, after, limit, failing, &x.responseMemory)
 	if err != nil {
 		return response{}, err
 	}

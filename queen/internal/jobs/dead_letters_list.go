@@ -21,7 +21,7 @@ func (svc *DeadLetterQueue) newPage(ctx context.Context, q *queentype.DeadQuery)
 	if q.TransactionID != nil {
 		return &budget.Page{Limit: deadLetterBytes}, nil
 	}
-	return svc.responses.Page(ctx)
+	return svc.responses.Page(ctx, q.Room)
 }
 
 // letterSize returns about the bytes of a dead letter in a response.

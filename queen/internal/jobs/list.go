@@ -56,7 +56,7 @@ func (svc *Control) Jobs(ctx context.Context, q queentype.JobQuery) (page queent
 	if err != nil {
 		return page, err
 	}
-	memory, err := svc.cfg.Responses.Page(ctx)
+	memory, err := svc.cfg.Responses.Page(ctx, q.Room)
 	if err != nil {
 		return page, err
 	}

@@ -2,6 +2,7 @@ package kv
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -27,7 +28,7 @@ func (svc *Store) KV(ctx context.Context, ops []queentype.KVOp) (queentype.KVAns
 		return svc.read(ctx, ops)
 	}
 	call, spans, err := ToStore(ops)
-	if err == nil {
+	if err == nil && slices.ContainsFunc(ops, func(o queentype.KVOp) bool { return !o.IgnoreStorageLimit }) {
 		err = Admit(ctx, svc.cfg.Storage, call)
 	}
 	if err != nil {

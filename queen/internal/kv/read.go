@@ -2,6 +2,7 @@ package kv
 
 import (
 	"context"
+	"slices"
 
 	"queenmq/queen/budget"
 	"queenmq/queen/internal/dbcall"
@@ -15,7 +16,8 @@ func (svc *Store) read(ctx context.Context, ops []queentype.KVOp) (queentype.KVA
 	read := newRowCollector(len(keys), pages)
 	if len(pages) > 0 {
 		var err error
-		read.memory, err = svc.cfg.Responses.Page(ctx)
+		first := slices.IndexFunc(ops, func(o queentype.KVOp) bool { return o.Op == queentype.KVGetPrefix })
+		read.memory, err = svc.cfg.Responses.Page(ctx, ops[first].Room)
 		if err != nil {
 			return queentype.KVAnswer{}, err
 		}

@@ -74,7 +74,7 @@ func (s *Service) load(ctx context.Context, all []*store.SegmentRow) {
 		}
 		setLoaded(rows[i], data, err)
 		complete = complete && err == nil
-		if !complete || s.Local() || queentype.SkipsReadAhead(ctx) {
+		if !complete || s.Local() || rows[i].NoReadAhead {
 			continue
 		}
 		wasUsed := e.used.Swap(true)

@@ -19,7 +19,7 @@ func (rd *Reader) Fetch(ctx context.Context, r queentype.FetchRequest) ([]queent
 	items := make([]readState, len(r.Items))
 	for i, it := range r.Items {
 		p, err := rd.catalog.PartitionByName(ctx, it.Queue, it.Partition)
-		items[i] = readState{p: p, committed: true, item: queentype.ReadItem{
+		items[i] = readState{p: p, committed: true, noReadAhead: it.NoReadAhead, item: queentype.ReadItem{
 			Partition: queentype.PartitionRef{Queue: queentype.QueueRef{Name: it.Queue}}, // for error messages
 			Offset:    it.Offset, MaxBytes: it.MaxBytes, CurrentEpoch: -1, LastFetchedEpoch: -1,
 		}}

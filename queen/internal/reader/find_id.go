@@ -89,7 +89,7 @@ func (rd *Reader) findInIndex(ctx context.Context, q queentype.IDQuery, late fun
 	reads.SetLimit(idMatchReadsMax)
 	for i, row := range copies {
 		reads.Go(func() error {
-			matches[i], errs[i] = rd.describeMatch(queentype.WithoutReadAhead(ctx), q.Queue, row)
+			matches[i], errs[i] = rd.describeMatch(ctx, q.Queue, row)
 			return nil
 		})
 	}
@@ -180,7 +180,7 @@ func (rd *Reader) describeMatch(ctx context.Context, queue string, row store.IDR
 		match.Stored = true
 		return match, nil
 	}
-	messages, err := rd.fetchRetained(ctx, queentype.FetchItem{Queue: queue, Partition: row.Name, Offset: row.Offset, MaxBytes: 1})
+	messages, err := rd.fetchRetained(ctx, queentype.FetchItem{Queue: queue, Partition: row.Name, Offset: row.Offset, MaxBytes: 1, NoReadAhead: true})
 	if len(messages) > 0 && messages[0].Offset == row.Offset {
 		match.Stored, match.MessageID = true, messages[0].ID
 	}

@@ -14,13 +14,14 @@ import (
 
 // readState holds one item of a read and its result so far.
 type readState struct {
-	p         *catalog.Partition // nil if the item was rejected; result has the error
-	item      queentype.ReadItem
-	result    queentype.ReadAnswer
-	segs      []*segment.Segment // the segments that back result.Batches
-	recycle   bool               // recycle the result's buffers on Release
-	committed bool               // stop at result.LastStable; the same for all items of a read
-	loading   error              // set if the result is empty because an object is still being read
+	p           *catalog.Partition // nil if the item was rejected; result has the error
+	item        queentype.ReadItem
+	result      queentype.ReadAnswer
+	segs        []*segment.Segment // the segments that back result.Batches
+	recycle     bool               // recycle the result's buffers on Release
+	committed   bool               // stop at result.LastStable; the same for all items of a read
+	noReadAhead bool               // see store.ReadSpan
+	loading     error              // set if the result is empty because an object is still being read
 }
 
 // appendBatches adds up to limit bytes of whole batches to the result and returns their

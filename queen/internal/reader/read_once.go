@@ -124,7 +124,7 @@ func (rd *Reader) readOnce(ctx context.Context, items []readState, minBytes int,
 			return 0, false, err
 		}
 		limit = min(limit, budget.bytesMax-n)
-		spans = append(spans, store.ReadSpan{Partition: s.p.ID, Offset: s.item.Offset, MaxBytes: limit})
+		spans = append(spans, store.ReadSpan{Partition: s.p.ID, Offset: s.item.Offset, MaxBytes: limit, NoReadAhead: s.noReadAhead})
 		misses = append(misses, s)
 	}
 	if len(spans) == 0 {

@@ -67,13 +67,13 @@ func (r *ResponseBudget) Available(want int) int {
 	return int(n)
 }
 
-// Page reserves memory for a page of a list, as Reserve does. The caller must close the page.
-func (r *ResponseBudget) Page(ctx context.Context) (*budget.Page, error) {
+// Page reserves memory for a page of a list, as Reserve does. The caller must close the page. keep may be nil.
+func (r *ResponseBudget) Page(ctx context.Context, keep *queentype.AnswerRoom) (*budget.Page, error) {
 	n, err := r.grant(ctx, DecodedSizeFactor*pageBytesMax)
 	if err != nil {
 		return nil, err
 	}
-	return r.bytes.NewPage(ctx, n, n/DecodedSizeFactor), nil
+	return r.bytes.NewPage(n, n/DecodedSizeFactor, keep), nil
 }
 
 // Adjust replaces a grant of n bytes with the number actually used.

@@ -62,7 +62,6 @@ func (rd *Reader) OffsetsAtTime(ctx context.Context, partitions []int64, at int6
 
 // lookUpTimes sets the answers of lookups. An answer has an error if its segment is unreadable.
 func (rd *Reader) lookUpTimes(ctx context.Context, lookups []*timeLookup) error {
-	ctx = queentype.WithoutReadAhead(ctx)
 	for chunk := range slices.Chunk(lookups, timeLookupsAtOnce) {
 		pending, err := rd.locateTimes(ctx, chunk)
 		if err != nil {
@@ -113,7 +112,7 @@ func (rd *Reader) locateTimes(ctx context.Context, lookups []*timeLookup) (pendi
 func (rd *Reader) readTimes(ctx context.Context, lookups []*timeLookup) error {
 	spans, size := make([]store.ReadSpan, len(lookups)), 0
 	for i, l := range lookups {
-		spans[i], size = store.ReadSpan{Partition: l.partition, Offset: l.offset, MaxBytes: 1}, size+l.size
+		spans[i], size = store.ReadSpan{Partition: l.partition, Offset: l.offset, MaxBytes: 1, NoReadAhead: true}, size+l.size
 	}
 	var held queentype.AnswerRoom // no more than is needed, because it is held while the store is slow
 	defer held.Release()

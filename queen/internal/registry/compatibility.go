@@ -85,7 +85,7 @@ func (c Caller) compareWith(ctx context.Context, old *Version, proposed *candida
 	if err != nil || !check.Spend(stored.steps()+proposed.steps()) {
 		return err
 	}
-	limit, err := c.parseSlots(ctx, stored.bytes+proposed.bytes)
+	limit, err := c.parseSlots(stored.bytes + proposed.bytes)
 	if err != nil {
 		return err
 	}

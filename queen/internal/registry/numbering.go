@@ -77,7 +77,7 @@ func (l loader) forms(ctx context.Context, subject string, wanted *candidate, eq
 	var work format.Check
 	want, known := l.producer.indexes(wanted.numbering)
 	visit := func(v *Version) (stop bool, _ error) {
-		stored, err := loader{Caller: l.As(ctx, nil)}.prepareAny(ctx, v.Schema, true)
+		stored, err := loader{Caller: l.asBroker()}.prepareAny(ctx, v.Schema, true)
 		if err != nil {
 			return true, err
 		}

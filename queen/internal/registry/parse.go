@@ -105,15 +105,15 @@ func (s *source) parse() (format.Schema, error) {
 func (s *source) steps() int { return 200*(1+len(s.input.References)) + s.bytes/8 }
 
 // Serialize replaces the text of a stored Protobuf schema with its descriptor in base64. It leaves other types alone.
-func (s *Service) Serialize(ctx context.Context, v *Version) error {
+func (c Caller) Serialize(ctx context.Context, v *Version) error {
 	if v.Type != Protobuf {
 		return nil
 	}
-	src, err := loader{Caller: s.As(ctx, nil)}.load(ctx, v.Schema, true) // the descriptor does not include its imports
+	src, err := loader{Caller: c.asBroker()}.load(ctx, v.Schema, true) // the descriptor does not include its imports
 	if err != nil {
 		return err
 	}
-	result, err := s.parseOnce(ctx, "descriptor", src, func() (parseResult, error) {
+	result, err := c.parseOnce(ctx, "descriptor", src, func() (parseResult, error) {
 		text, err := format.WithAnyVersions(src.input, protobuf.Serialized)
 		if err != nil {
 			return parseResult{}, invalidSchema(v.Type, err)

@@ -15,27 +15,26 @@ const (
 	entryOverhead  = 300
 )
 
-type largeKey struct{}
-
-// OnLargeSchema returns a context whose requests call admit before they work on a large schema, which can mean a long
-// wait. An error of admit ends the request.
-func OnLargeSchema(ctx context.Context, admit func(size int) error) context.Context {
-	return context.WithValue(ctx, largeKey{}, admit)
+// OnLargeSchema returns a Caller that calls admit before it works on a large schema, which can mean a long wait.
+// An error of admit ends the request.
+func (c Caller) OnLargeSchema(admit func(size int) error) Caller {
+	c.admitLarge = admit
+	return c
 }
 
-func admitIfLarge(ctx context.Context, size int) error {
-	if admit, ok := ctx.Value(largeKey{}).(func(int) error); ok && size > largeSchemaBytes {
-		return admit(size)
+func (c Caller) admitIfLarge(size int) error {
+	if c.admitLarge != nil && size > largeSchemaBytes {
+		return c.admitLarge(size)
 	}
 	return nil
 }
 
 // parseSlots returns the slots for schemas of a total size. A parsed schema takes far more memory than its text, so none outlives its slot.
-func (s *Service) parseSlots(ctx context.Context, size int) (slots, error) {
+func (c Caller) parseSlots(size int) (slots, error) {
 	if size <= largeSchemaBytes {
-		return s.smallParses, nil
+		return c.smallParses, nil
 	}
-	return s.largeParses, admitIfLarge(ctx, size)
+	return c.largeParses, c.admitIfLarge(size)
 }
 
 // parseResult is what remains of a parsed schema.
@@ -46,24 +45,24 @@ type parseResult struct {
 
 // parseOnce calls parse in a slot, unless its result for this source and purpose is cached. All instances of
 // an application send the same schema when they start.
-func (s *Service) parseOnce(ctx context.Context, purpose string, src *source, parse func() (parseResult, error)) (parseResult, error) {
+func (c Caller) parseOnce(ctx context.Context, purpose string, src *source, parse func() (parseResult, error)) (parseResult, error) {
 	key := hash(string(Encode([]any{purpose, src.Type, src.input.Accepted, src.closure})), []byte(src.Text))
-	result, cached := s.parsed.get(key)
+	result, cached := c.parsed.get(key)
 	if cached {
 		return result, nil
 	}
-	limit, err := s.parseSlots(ctx, src.bytes)
+	limit, err := c.parseSlots(src.bytes)
 	if err != nil {
 		return result, err
 	}
 	err = limit.run(ctx, func() (err error) {
-		result, cached = s.parsed.get(key)
+		result, cached = c.parsed.get(key)
 		if cached {
 			return nil
 		}
 		result, err = parse()
 		if err == nil {
-			s.parsed.put(key, result)
+			c.parsed.put(key, result)
 		}
 		return err
 	})

@@ -17,7 +17,8 @@ type Caller struct {
 	client *access.Identity
 	check  *access.Checker // nil allows everything
 
-	producer Producer
+	producer   Producer
+	admitLarge func(size int) error // may be nil; see OnLargeSchema
 }
 
 // As returns the Caller for a request that lasts as long as ctx. A nil client is the broker itself, which may do everything.
@@ -27,6 +28,9 @@ func (s *Service) As(ctx context.Context, client *access.Identity) Caller {
 	}
 	return Caller{Service: s, client: client, check: s.access.Checker(ctx, client)}
 }
+
+// asBroker returns the Caller for a part of the request that needs no permission.
+func (c Caller) asBroker() Caller { return Caller{Service: c.Service, admitLarge: c.admitLarge} }
 
 // TopicOf returns the topic whose ACLs apply to a subject: TOPIC-key, TOPIC-value or TOPIC-RECORD. A record's name has
 // no hyphen. A shared subject, such as a record's name or an imported file, takes the ACLs for its own name.

@@ -32,7 +32,7 @@ func (c Caller) Register(ctx context.Context, req Version) (v *Version, err erro
 		}
 		size = max(size, schema.bytes)
 	}
-	if err := admitIfLarge(ctx, size); err != nil {
+	if err := c.admitIfLarge(size); err != nil {
 		return nil, err
 	}
 	err = c.change(ctx, req.Subject, func(state *subjectState) (err error) {

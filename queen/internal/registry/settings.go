@@ -126,7 +126,7 @@ func (c Caller) SetMode(ctx context.Context, subject, mode string, force bool) e
 	}
 	return c.configure(ctx, subject, func(state *subjectState) error {
 		if mode == ModeImport && !force && state.effective().Mode != ModeImport {
-			for e, err := range c.As(ctx, nil).Subjects(ctx, subject) {
+			for e, err := range c.asBroker().Subjects(ctx, subject) {
 				if err != nil || !e.Deleted && (subject == Global || e.Subject == subject) {
 					return cmp.Or(err, Refuse(CodeNotPermitted, "the mode IMPORT would stop the producers of existing subjects from registering; add ?force=true"))
 				}

@@ -111,7 +111,7 @@ func (g *Guard) Limited() bool { return g != nil && g.current.Load() != nil }
 // Admit counts bytes of new data for a queue, or refuses them with queentype.ErrStorageFull. If this broker has used up
 // its allowance, Admit calls beforeWait, unless that is nil, and waits for the next measurement.
 func (g *Guard) Admit(ctx context.Context, queue string, bytes int, beforeWait func()) error {
-	if !g.Limited() || ctx.Value(exemptKey{}) != nil {
+	if !g.Limited() {
 		return nil
 	}
 	var timeout <-chan time.Time
@@ -154,11 +154,6 @@ func (g *Guard) Refusal(queue string) error {
 	}
 	return nil
 }
-
-type exemptKey struct{}
-
-// Exempt returns a context whose writes are always admitted. A broker must be able to start at the limit.
-func Exempt(ctx context.Context) context.Context { return context.WithValue(ctx, exemptKey{}, true) }
 
 var errUnmeasured = fmt.Errorf("%w: the write waited in vain for a check of --max-storage; retry", queentype.ErrUnavailable)
 

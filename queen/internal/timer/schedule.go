@@ -81,7 +81,8 @@ func (svc *Scheduler) Timer(ctx context.Context, queue, key string) (t queentype
 // ListTimers returns a queue's pending timers with keys greater than after, in key order, and
 // whether more follow. limit defaults to TimerPageDefault and is capped at TimerPageMax.
 // With failing, it lists only the timers with a failed attempt.
-func (svc *Scheduler) ListTimers(ctx context.Context, queue, after string, limit int, failing bool) (page []queentype.PendingTimer, more bool, err error) {
+// room may be nil, and is as in queentype.JobQuery.
+func (svc *Scheduler) ListTimers(ctx context.Context, queue, after string, limit int, failing bool, room *queentype.AnswerRoom) (page []queentype.PendingTimer, more bool, err error) {
 	if err := queentype.ValidateName("queue", queue); err != nil {
 		return nil, false, err
 	}
@@ -98,7 +99,7 @@ func (svc *Scheduler) ListTimers(ctx context.Context, queue, after string, limit
 	if failing {
 		list = svc.db.ListFailingTimers
 	}
-	memory, err := svc.cfg.Responses.Page(ctx)
+	memory, err := svc.cfg.Responses.Page(ctx, room)
 	if err != nil {
 		return nil, false, err
 	}

@@ -164,7 +164,7 @@ func (c *mirrorRunCommand) Validate() error {
 
 // Run copies until a signal arrives, or with --once until it has caught up.
 func (c *mirrorRunCommand) Run(env *command.Env) error {
-	command.BecomeService(env.Ctx)
+	env.BecomeService()
 	cfg := c.config()
 	cfg.ACLs = c.ACLs
 	return c.with(env, cfg, c.FallbackURL, func(m *mirror.Mirror, _ client.Config, progress *mirrorProgress) error {
@@ -209,7 +209,7 @@ func (c *mirrorPromoteCommand) RejectUnused(set command.SetFlags) error {
 
 // Run promotes the topics that are ready.
 func (c *mirrorPromoteCommand) Run(env *command.Env) error {
-	command.BecomeService(env.Ctx)
+	env.BecomeService()
 	if c.WithoutSource {
 		var result mirror.Result
 		_, err := c.call(env, func(broker *client.Client) (err error) {

@@ -60,7 +60,7 @@ func (c *sinkCommand) Validate() error {
 
 // Run copies until a signal arrives, the topic is idle, or an error occurs that waiting cannot fix.
 func (c *sinkCommand) Run(env *command.Env) error {
-	command.BecomeService(env.Ctx)
+	env.BecomeService()
 	if os.Getenv("GOMEMLIMIT") == "" {
 		defer debug.SetMemoryLimit(debug.SetMemoryLimit(sinkMemory))
 	}

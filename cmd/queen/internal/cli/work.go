@@ -95,7 +95,7 @@ func validateFallbacks(urls []string) error {
 
 // Run works until a signal arrives, the queue is idle, or an error occurs that a retry cannot fix.
 func (c *workCommand) Run(env *command.Env) error {
-	command.BecomeService(env.Ctx)
+	env.BecomeService()
 	ctx, stop := context.WithCancelCause(env.Ctx)
 	defer stop(nil)
 	login, err := c.clientConfig(env)
@@ -115,7 +115,7 @@ func (c *workCommand) Run(env *command.Env) error {
 		return command.Exit(command.ExitUsage, err)
 	}
 	env.Stderr = program.Stderr() // for the error that this method returns
-	command.OnForcedExit(env.Ctx, program.Kill)
+	env.OnForcedExit(program.Kill)
 	worker, err := client.NewWorker(client.WorkerConfig{
 		Client: login, URLs: c.FallbackURL, Queues: c.queues(), Group: c.Group, Order: c.Order, Unordered: c.Unordered, Concurrency: c.Concurrency,
 		Lease: c.Lease, JobTimeout: c.Timeout, IdleTimeout: c.IdleTimeout, Logger: env.Log,

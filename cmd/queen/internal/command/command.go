@@ -32,6 +32,10 @@ type Env struct {
 	Log      *slog.Logger
 	Version  string // the version of this binary
 
+	// These are nil for a command that does not own the process.
+	ExitHooks *ExitHooks
+	OnService func() // called by BecomeService
+
 	// Messages writes to Stderr without the passwords in arguments and variables. Run sets it.
 	Messages *secret.Writer
 }

@@ -1,9 +1,6 @@
 package command
 
-import (
-	"context"
-	"sync"
-)
+import "sync"
 
 // Exit codes. Scripts depend on these values.
 const (
@@ -35,13 +32,6 @@ type ExitHooks struct {
 	hooks []func()
 }
 
-type exitHooksKey struct{}
-
-// Attach returns a context in which [OnForcedExit] adds to h.
-func (h *ExitHooks) Attach(ctx context.Context) context.Context {
-	return context.WithValue(ctx, exitHooksKey{}, h)
-}
-
 // Run calls the hooks.
 func (h *ExitHooks) Run() {
 	h.mu.Lock()
@@ -51,26 +41,19 @@ func (h *ExitHooks) Run() {
 	}
 }
 
-// OnForcedExit registers a cleanup, which must not block, with the context's [ExitHooks], if any.
-func OnForcedExit(ctx context.Context, hook func()) {
-	if h, ok := ctx.Value(exitHooksKey{}).(*ExitHooks); ok {
+// OnForcedExit registers a cleanup, which must not block.
+func (env *Env) OnForcedExit(hook func()) {
+	if h := env.ExitHooks; h != nil {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		h.hooks = append(h.hooks, hook)
 	}
 }
 
-type serviceKey struct{}
-
-// OnService returns a context in which [BecomeService] calls hook.
-func OnService(ctx context.Context, hook func()) context.Context {
-	return context.WithValue(ctx, serviceKey{}, hook)
-}
-
 // BecomeService declares that the command must stop in order. From then on, a closed pipe fails
 // only the write, and SIGHUP and SIGQUIT cancel the context as SIGTERM does.
-func BecomeService(ctx context.Context) {
-	if hook, ok := ctx.Value(serviceKey{}).(func()); ok {
-		hook()
+func (env *Env) BecomeService() {
+	if env.OnService != nil {
+		env.OnService()
 	}
 }

@@ -72,7 +72,7 @@ func (c Creator) explain(ctx context.Context, d *Queue, err error) error {
 
 func (c Creator) declare(ctx context.Context, d *Queue, names *admin.TopicNames, dryRun bool) (queentype.Configured, error) {
 	patch := d.patch
-	patch.Merge, patch.Declare, patch.Validate = true, true, dryRun
+	patch.Merge, patch.Declare, patch.Validate, patch.IgnoreStorageLimit = true, true, dryRun, true
 	patch.AsTopic, patch.Existing = d.topic, d.topic
 	got, err := c.Admin.Configure(ctx, d.name, patch)
 	if errors.Is(err, queentype.ErrInvalidConfig) { // Parse has accepted the settings, so the existing queue contradicts them
@@ -81,7 +81,7 @@ func (c Creator) declare(ctx context.Context, d *Queue, names *admin.TopicNames,
 	if !d.topic || !errors.Is(err, queentype.ErrUnknownQueue) {
 		return got, err
 	}
-	topic := queentype.NewQueue{Name: d.name, Partitions: cmp.Or(d.partitions, c.DefaultPartitions), Options: d.options, Validate: dryRun}
+	topic := queentype.NewQueue{Name: d.name, Partitions: cmp.Or(d.partitions, c.DefaultPartitions), Options: d.options, Validate: dryRun, IgnoreStorageLimit: true}
 	q, err := c.Admin.CreateQueue(ctx, admin.NewTopic{NewQueue: topic, Names: names})
 	if err == nil && !dryRun {
 		_, err = c.Admin.Configure(ctx, d.name, patch) // records the declaration

@@ -35,9 +35,9 @@ func TestPagesReserveResponseMemory(t *testing.T) {
 	enginetest.AckAll(t, e, enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Group: "dead", Batch: rows}), queentype.AckDead)
 
 	// Each list returns the ids of the page that follows the first skip rows.
-	for name, list := range map[string]func(ctx context.Context, skip int) ([]string, error){
-		"jobs": func(ctx context.Context, skip int) (page []string, _ error) {
-			q := queentype.JobQuery{Queue: "q", Group: "running", State: queentype.JobRunning}
+	for name, list := range map[string]func(ctx context.Context, skip int, room *queentype.AnswerRoom) ([]string, error){
+		"jobs": func(ctx context.Context, skip int, room *queentype.AnswerRoom) (page []string, _ error) {
+			q := queentype.JobQuery{Queue: "q", Group: "running", State: queentype.JobRunning, Room: room}
 			q.Cursor = fmt.Sprint(enginetest.Query[int64](t, db, `SELECT id FROM log_partitions`), "-", skip)
 			got, err := small.Jobs(ctx, q)
 			for _, j := range got.Jobs {
@@ -48,15 +48,15 @@ func TestPagesReserveResponseMemory(t *testing.T) {
 			}
 			return page, err
 		},
-		"dead letters": func(ctx context.Context, skip int) (page []string, _ error) {
-			got, _, err := small.DeadLetters(ctx, queentype.DeadQuery{Queue: "q", Skip: skip})
+		"dead letters": func(ctx context.Context, skip int, room *queentype.AnswerRoom) (page []string, _ error) {
+			got, _, err := small.DeadLetters(ctx, queentype.DeadQuery{Queue: "q", Skip: skip, Room: room})
 			for _, l := range got {
 				page = append(page, string(l.Message.TransactionID))
 			}
 			return page, err
 		},
-		"timers": func(ctx context.Context, skip int) (page []string, _ error) {
-			got, more, err := small.ListTimers(ctx, "q", fmt.Sprintf("%02d", skip), 0, false)
+		"timers": func(ctx context.Context, skip int, room *queentype.AnswerRoom) (page []string, _ error) {
+			got, more, err := small.ListTimers(ctx, "q", fmt.Sprintf("%02d", skip), 0, false, room)
 			for _, timer := range got {
 				page = append(page, timer.Key)
 			}
@@ -65,8 +65,8 @@ func TestPagesReserveResponseMemory(t *testing.T) {
 			}
 			return page, err
 		},
-		"keys": func(ctx context.Context, skip int) (page []string, _ error) {
-			got, err := small.KV(ctx, []queentype.KVOp{{Op: queentype.KVGetPrefix, NS: "n", Prefix: "k", After: fmt.Sprintf("k%02d", skip), KeysOnly: true}})
+		"keys": func(ctx context.Context, skip int, room *queentype.AnswerRoom) (page []string, _ error) {
+			got, err := small.KV(ctx, []queentype.KVOp{{Op: queentype.KVGetPrefix, NS: "n", Prefix: "k", After: fmt.Sprintf("k%02d", skip), KeysOnly: true, Room: room}})
 			for _, result := range got.Results {
 				for _, row := range result.Rows {
 					page = append(page, row.Key[1:])
@@ -77,7 +77,7 @@ func TestPagesReserveResponseMemory(t *testing.T) {
 	} {
 		var all []string
 		for len(all) < rows {
-			page, err := list(t.Context(), len(all))
+			page, err := list(t.Context(), len(all), nil)
 			if err != nil || len(page) == 0 || len(page) > rows/2 {
 				t.Fatalf("%s: a page has %d rows, %v", name, len(page), err)
 			}
@@ -89,12 +89,12 @@ func TestPagesReserveResponseMemory(t *testing.T) {
 
 		var unsent queentype.AnswerRoom
 		for i := 0; budget.Reserved(&unsent) < memory; i++ {
-			if _, err := list(budget.WithReservation(t.Context(), &unsent), 0); err != nil || i == rows {
+			if _, err := list(t.Context(), 0, &unsent); err != nil || i == rows {
 				t.Fatalf("%s: %d pages hold %d bytes, %v", name, i, budget.Reserved(&unsent), err)
 			}
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-		if _, err := list(ctx, 0); err == nil {
+		if _, err := list(ctx, 0, nil); err == nil {
 			t.Errorf("%s: a page was built without free memory", name)
 		}
 		cancel()

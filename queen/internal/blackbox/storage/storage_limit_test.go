@@ -20,7 +20,6 @@ import (
 	"queenmq/queen"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/segment"
-	"queenmq/queen/internal/storagelimit"
 	"queenmq/queen/queentype"
 	"queenmq/store"
 	"queenmq/store/storetest"
@@ -261,7 +260,7 @@ func TestAtTheLimitOnlyNewDataIsRefused(t *testing.T) {
 		t.Errorf("declaring a topic again: %v", err)
 	}
 
-	l.must(enginetest.ErrorOf(l.CreateQueue(storagelimit.Exempt(ctx), queentype.NewQueue{Name: "declared", Partitions: 1})),
+	l.must(enginetest.ErrorOf(l.CreateQueue(ctx, queentype.NewQueue{Name: "declared", Partitions: 1, IgnoreStorageLimit: true})),
 		enginetest.ErrorOf(l.Configure(ctx, "jobs", queentype.OptionsPatch{})))
 	l.must(tx.Commit(ctx), enginetest.ErrorOf(l.Timers(ctx, []queentype.TimerOp{{Queue: "q", Key: "k", Cancel: true}})),
 		enginetest.ErrorOf(l.KV(ctx, []queentype.KVOp{{Op: queentype.KVDelete, NS: "n", Key: "k"}})))

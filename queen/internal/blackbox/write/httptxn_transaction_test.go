@@ -276,7 +276,7 @@ func checkTransacted(t *rapid.T, e *enginetest.Broker, m *txModel, queues [3]str
 		}
 	}
 	enginetest.CheckKeys(t, e, ns, m.kv)
-	page, _, err := e.ListTimers(ctx, queues[1], "", 0, false)
+	page, _, err := e.ListTimers(ctx, queues[1], "", 0, false, nil)
 	var timers []string
 	for _, p := range page {
 		timers = append(timers, p.Key)

@@ -18,7 +18,7 @@ import (
 // pending lists a queue's timers.
 func pending(t *testing.T, e *enginetest.Broker, queue string) []queentype.PendingTimer {
 	t.Helper()
-	page, more, err := e.ListTimers(t.Context(), queue, "", 0, false)
+	page, more, err := e.ListTimers(t.Context(), queue, "", 0, false, nil)
 	if err != nil || more {
 		t.Fatal(err, more)
 	}
@@ -126,7 +126,7 @@ func TestTimersAreReplacedCancelledAndListed(t *testing.T) {
 	if err != nil || !found || string(one.Payload) != "3" || one.MessageID != got[2].MessageID || !one.DeliverAt.Equal(got[2].DeliverAt) {
 		t.Errorf("timer b: %+v %v %v, want the second schedule, %+v", one, found, err, got[2])
 	}
-	page, more, err := e.ListTimers(t.Context(), "q", "a/x", 1, false)
+	page, more, err := e.ListTimers(t.Context(), "q", "a/x", 1, false, nil)
 	if err != nil || !more || len(page) != 1 || page[0].Key != "b" {
 		t.Errorf("after a/x: %+v %v %v, want b and more", page, more, err)
 	}

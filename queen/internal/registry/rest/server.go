@@ -86,7 +86,7 @@ func (s *Server) Serve(ctx context.Context, req Request) ([]byte, error) {
 		return nil, err
 	}
 	defer ticket.leave()
-	r.ctx = registry.OnLargeSchema(ctx, func(size int) error { return ticket.enlarge(int64(size + len(req.Body))) })
+	r.caller = r.caller.OnLargeSchema(func(size int) error { return ticket.enlarge(int64(size + len(req.Body))) })
 	result, err := route.handle(r)
 	if err != nil {
 		return nil, err
