@@ -79,7 +79,7 @@ func (c AccessChange) Empty() bool {
 
 // ReadAccess returns all users, ACLs and quotas, unless they are still at the known version.
 func (db *DB) ReadAccess(ctx context.Context, known uuid.UUID) (rows AccessRows, changed bool, err error) {
-	found, err := queryRows(ctx, db, accessReadSQL, Args{{"known", known}}, pgx.RowToStructByPos[AccessRows])
+	found, err := queryRows(ctx, db, accessReadSQL, namedArgs{{"known", known}}, pgx.RowToStructByPos[AccessRows])
 	if len(found) == 0 {
 		return AccessRows{}, false, err
 	}
@@ -89,5 +89,5 @@ func (db *DB) ReadAccess(ctx context.Context, known uuid.UUID) (rows AccessRows,
 // ChangeAccess applies a change if the stored version is still the given one. Retries
 // with the same call id take effect once. That id becomes the version.
 func (db *DB) ChangeAccess(ctx context.Context, call, version uuid.UUID, change AccessChange) (applied bool, err error) {
-	return only(Query[bool](ctx, db, accessChangeSQL, Args{{"call", call}, {"version", version}, {"change", change}}))
+	return only(query[bool](ctx, db, accessChangeSQL, namedArgs{{"call", call}, {"version", version}, {"change", change}}))
 }

@@ -98,7 +98,7 @@ func (db *DB) Ack(ctx context.Context, call uuid.UUID, acks []CursorAck) ([]Acke
 	if err != nil {
 		return nil, fmt.Errorf("ack: %w", err)
 	}
-	results, err := only(Query[[]ackedJSON](ctx, db, ackSQL, Args{{"call", call}, {"acks", request}, {"acked_max", AckedMax}}))
+	results, err := only(query[[]ackedJSON](ctx, db, ackSQL, namedArgs{{"call", call}, {"acks", request}, {"acked_max", AckedMax}}))
 	if err != nil {
 		return nil, err
 	}
@@ -186,7 +186,7 @@ func (db *DB) ResolveIDs(ctx context.Context, partition, from int64, hashes [][1
 		err = row.Scan(&p.i, &p.offset)
 		return p, err
 	}
-	matches, err := queryRows(ctx, db, idsResolveSQL, Args{
+	matches, err := queryRows(ctx, db, idsResolveSQL, namedArgs{
 		{"partition", partition}, {"from", from}, {"hashes", pgbinary.UUIDArray(hashes)}, {"uid_hi", hi}, {"uid_lo", lo},
 	}, scan)
 	if err != nil {

@@ -105,19 +105,19 @@ func partitionCounts(segs []Segment) []int32 {
 
 // appendArgs returns the arguments of the statement append. data stands for the segments' bytes.
 func appendArgs(segs []Segment, epoch int32, wait bool, data any, deadline writeDeadline) []any {
-	return appendSQL.bind(segmentArgs(segs, epoch, data, Args{
+	return appendSQL.bind(segmentArgs(segs, epoch, data, namedArgs{
 		{"wait", wait}, {"partition", partitionIDs(segs)}, {"follows", follows(segs)}, {"part_txn", transactionalIDs(segs)}, {"deadline", deadline},
 	}))
 }
 
 // segmentArgs returns the arguments of every statement that calls the SQL function append, followed by
 // more. Cached state from a database epoch other than epoch is left out.
-func segmentArgs(segs []Segment, epoch int32, data any, more Args) Args {
+func segmentArgs(segs []Segment, epoch int32, data any, more namedArgs) namedArgs {
 	c := newAppendColumns(segs)
 	for i := range segs {
 		c.addSegment(&segs[i], int32(i+1), segs[i].Epoch == epoch)
 	}
-	return slices.Concat(Args{
+	return slices.Concat(namedArgs{
 		{"topic", topicIDs(segs)},
 		{"name", partitionNames(segs)},
 		{"epoch", epoch},

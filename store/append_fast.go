@@ -81,7 +81,7 @@ func (db *DB) AppendFast(ctx context.Context, segs []Segment) ([]SegmentResult, 
 }
 
 // callFastPath runs a statement that returns the record of a fast path, or no row.
-func callFastPath(ctx context.Context, conn *pgx.Conn, sql *Statement, args []any, data [][]byte, read func(*pgbinary.Row)) error {
+func callFastPath(ctx context.Context, conn *pgx.Conn, sql *sqlStatement, args []any, data [][]byte, read func(*pgbinary.Row)) error {
 	rows, err := queryWithData(ctx, conn, sql, args, data)
 	if err != nil {
 		return err

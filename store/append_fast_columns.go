@@ -81,7 +81,7 @@ func (c *fastColumns) args(epoch int32, data any, deadline writeDeadline) []any 
 	if p.transactional {
 		txns, opens = p.txn, p.opens
 	}
-	return appendFastSQL.bind(Args{
+	return appendFastSQL.bind(namedArgs{
 		{"partition", c.partition},
 		{"topic", c.topic},
 		{"name", c.name},
@@ -134,7 +134,7 @@ func (c *fastColumns) argsOfOne(epoch int32, data any, deadline writeDeadline) [
 	if p.id != nil {
 		pid, pidEpoch = p.id[0], p.epoch[0]
 	}
-	return appendOneSQL.bind(c.segmentOfOne(epoch, data, Args{
+	return appendOneSQL.bind(c.segmentOfOne(epoch, data, namedArgs{
 		{"pid", pid},
 		{"pid_epoch", pidEpoch},
 		{"first_seqs", nilAsNull(p.firstSeqs)},
@@ -145,8 +145,8 @@ func (c *fastColumns) argsOfOne(epoch int32, data any, deadline writeDeadline) [
 }
 
 // segmentOfOne returns the arguments of every statement that calls the SQL function append_one, followed by more.
-func (c *fastColumns) segmentOfOne(epoch int32, data any, more Args) Args {
-	return slices.Concat(Args{
+func (c *fastColumns) segmentOfOne(epoch int32, data any, more namedArgs) namedArgs {
+	return slices.Concat(namedArgs{
 		{"partition", c.partition[0]},
 		{"topic", pgtype.UUID{Bytes: c.topic[0], Valid: true}},
 		{"name", c.name[0]},

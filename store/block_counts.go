@@ -15,7 +15,7 @@ type BlockCount struct {
 
 // SaveBlockCounts stores the result of a visit of TaskCount. It must have a row with a nil Group.
 func (db *DB) SaveBlockCounts(ctx context.Context, b Block, counts []BlockCount) error {
-	_, err := Query[struct{}](ctx, db, blockCountsSaveSQL, Args{{"queue", b.Queue}, {"block", b.From / BlockSize}, {"version", b.version}, {"counts", counts}})
+	_, err := query[struct{}](ctx, db, blockCountsSaveSQL, namedArgs{{"queue", b.Queue}, {"block", b.From / BlockSize}, {"version", b.version}, {"counts", counts}})
 	return err
 }
 
@@ -23,7 +23,7 @@ func (db *DB) SaveBlockCounts(ctx context.Context, b Block, counts []BlockCount)
 // most the given number. Blocks with the same groups are added up, and share a value of Span.
 func (db *DB) BlockCounts(ctx context.Context, queue int64, below int) (counts []BlockCount, end int, err error) {
 	block := BlocksFrom / BlockSize
-	counts, err = queryRows(ctx, db, blockCountsSumSQL, Args{
+	counts, err = queryRows(ctx, db, blockCountsSumSQL, namedArgs{
 		{"queue", queue}, {"below", below / BlockSize},
 	}, func(row pgx.CollectableRow) (c BlockCount, err error) {
 		columns := append([]any{&block}, c.columns()...)
@@ -35,7 +35,7 @@ func (db *DB) BlockCounts(ctx context.Context, queue int64, below int) (counts [
 
 // LaggingBlocks returns up to limit blocks in which the groups had their oldest due messages at the last count.
 func (db *DB) LaggingBlocks(ctx context.Context, queue int64, groups []string, limit int) ([]Span, error) {
-	return queryRows(ctx, db, blocksLaggingSQL, Args{{"queue", queue}, {"groups", groups}, {"limit", limit}}, func(row pgx.CollectableRow) (_ Span, err error) {
+	return queryRows(ctx, db, blocksLaggingSQL, namedArgs{{"queue", queue}, {"groups", groups}, {"limit", limit}}, func(row pgx.CollectableRow) (_ Span, err error) {
 		var n int
 		err = row.Scan(&n)
 		return Span{Queue: queue, From: n * BlockSize, To: (n + 1) * BlockSize}, err
@@ -53,13 +53,13 @@ type GroupBacklog struct {
 
 // GroupBacklogs returns a row for each subscription to a queue, with up to limit partitions.
 func (db *DB) GroupBacklogs(ctx context.Context, queue int64, limit int) ([]GroupBacklog, error) {
-	return queryRows(ctx, db, unfinishedNumbersSQL, Args{{"queue", queue}, {"limit", limit}}, pgx.RowToStructByPos[GroupBacklog])
+	return queryRows(ctx, db, unfinishedNumbersSQL, namedArgs{{"queue", queue}, {"limit", limit}}, pgx.RowToStructByPos[GroupBacklog])
 }
 
 // SubscribedGroups is GroupBacklogs for many queues, without Numbers. The result is by queue.
 func (db *DB) SubscribedGroups(ctx context.Context, queues []int64) (map[int64][]GroupBacklog, error) {
 	groups := map[int64][]GroupBacklog{}
-	_, err := queryRows(ctx, db, subscribedGroupsSQL, Args{{"queues", queues}}, func(row pgx.CollectableRow) (struct{}, error) {
+	_, err := queryRows(ctx, db, subscribedGroupsSQL, namedArgs{{"queues", queues}}, func(row pgx.CollectableRow) (struct{}, error) {
 		var queue int64
 		var g GroupBacklog
 		err := row.Scan(&queue, &g.Group, &g.Kind)

@@ -27,7 +27,7 @@ func (db *DB) FirstPartitions(ctx context.Context, from PassCursor, limit int, s
 	if shared {
 		sql = firstSharedPartitionsSQL
 	}
-	ids, err = queryRows(ctx, db, sql, Args{
+	ids, err = queryRows(ctx, db, sql, namedArgs{
 		{"queue", from.queue}, {"number", from.number}, {"limit", limit},
 	}, func(row pgx.CollectableRow) (id int64, err error) {
 		err = row.Scan(&next.queue, &next.number, &id)
@@ -67,13 +67,13 @@ type Block struct {
 
 // BlockQueues lists the queues that have blocks.
 func (db *DB) BlockQueues(ctx context.Context) ([]int64, error) {
-	return Query[int64](ctx, db, blockQueuesSQL, nil)
+	return query[int64](ctx, db, blockQueuesSQL, nil)
 }
 
 // AdvanceBlocks reads about limit entries of a queue's feed, and makes the tasks due where something has
 // changed. It reports whether there are more entries.
 func (db *DB) AdvanceBlocks(ctx context.Context, queue int64, tasks []BlockTask, limit int) (more bool, err error) {
-	return only(Query[bool](ctx, db, blocksAdvanceSQL, Args{{"queue", queue}, {"tasks", tasks}, {"limit", limit}}))
+	return only(query[bool](ctx, db, blocksAdvanceSQL, namedArgs{{"queue", queue}, {"tasks", tasks}, {"limit", limit}}))
 }
 
 // MarkBlocks makes the tasks due in blocks of a queue. changes has the number of changed partitions, by block.
@@ -82,13 +82,13 @@ func (db *DB) MarkBlocks(ctx context.Context, queue int64, tasks []BlockTask, ch
 	for block, n := range changes {
 		blocks, counts = append(blocks, int32(block)), append(counts, int32(min(n, BlockSize)))
 	}
-	_, err := Query[struct{}](ctx, db, blocksMarkSQL, Args{{"queue", queue}, {"tasks", tasks}, {"blocks", blocks}, {"changes", counts}})
+	_, err := query[struct{}](ctx, db, blocksMarkSQL, namedArgs{{"queue", queue}, {"tasks", tasks}, {"blocks", blocks}, {"changes", counts}})
 	return err
 }
 
 // BlocksDue returns the database's time, and those of the queues in which the task is due at that time.
 func (db *DB) BlocksDue(ctx context.Context, queues []int64, task BlockTask) (now time.Time, due []int64, err error) {
-	due, err = only(queryRows(ctx, db, blocksDueSQL, Args{{"queues", queues}, {"task", task}}, func(row pgx.CollectableRow) (ids []int64, err error) {
+	due, err = only(queryRows(ctx, db, blocksDueSQL, namedArgs{{"queues", queues}, {"task", task}}, func(row pgx.CollectableRow) (ids []int64, err error) {
 		err = row.Scan(&now, &ids)
 		return ids, err
 	}))
@@ -99,7 +99,7 @@ func (db *DB) BlocksDue(ctx context.Context, queues []int64, task BlockTask) (no
 // with changes if changedFirst is set and there are any. It returns ErrNotFound unless one was due at the given
 // time. Without FinishBlock, it is due again after retry.
 func (db *DB) TakeBlock(ctx context.Context, queue int64, task BlockTask, dueAt time.Time, retry time.Duration, changedFirst bool) (Block, error) {
-	return only(queryRows(ctx, db, blockTakeSQL, Args{
+	return only(queryRows(ctx, db, blockTakeSQL, namedArgs{
 		{"queue", queue}, {"task", task}, {"due_at", dueAt}, {"retry", retry}, {"changed_first", changedFirst},
 	}, func(row pgx.CollectableRow) (b Block, err error) {
 		var n int
@@ -112,7 +112,7 @@ func (db *DB) TakeBlock(ctx context.Context, queue int64, task BlockTask, dueAt 
 // FinishBlock ends a visit. The task is next due after in, or with nil only after a change. A change
 // during the visit keeps it due.
 func (db *DB) FinishBlock(ctx context.Context, b Block, in *time.Duration) error {
-	_, err := Query[struct{}](ctx, db, blockFinishSQL, Args{
+	_, err := query[struct{}](ctx, db, blockFinishSQL, namedArgs{
 		{"queue", b.Queue}, {"task", b.task}, {"block", b.From / BlockSize}, {"version", b.version}, {"retry", in},
 	})
 	return err

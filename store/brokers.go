@@ -3,7 +3,9 @@ package store
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -49,7 +51,7 @@ func (db *DB) Register(ctx context.Context, b BrokerRow, wanted int32, previous 
 		return a, err
 	}
 	e := cmp.Or(b.Endpoints, &Endpoints{})
-	a, err := only(queryRows(ctx, db, brokerRegisterSQL, Args{
+	a, err := only(queryRows(ctx, db, brokerRegisterSQL, namedArgs{
 		{"wanted", wanted},
 		{"instance", b.Instance},
 		{"previous", previous},
@@ -126,7 +128,7 @@ func (db *DB) sendHeartbeat(ctx context.Context, id int32, instance uuid.UUID) (
 	defer cancel()
 	safe, marked = true, true
 	var backend uint32
-	rows, _ := conn.Query(call, brokerHeartbeatSQL.text, brokerHeartbeatSQL.bind(Args{{"id", id}, {"instance", instance}})...) // CollectRows returns the error
+	rows, _ := conn.Query(call, brokerHeartbeatSQL.text, brokerHeartbeatSQL.bind(namedArgs{{"id", id}, {"instance", instance}})...) // CollectRows returns the error
 	beats, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (n int64, err error) {
 		err = row.Scan(&n, &safe, &backend, &marked)
 		return n, err
@@ -143,12 +145,12 @@ func (db *DB) sendHeartbeat(ctx context.Context, id int32, instance uuid.UUID) (
 
 // LiveBrokers returns the brokers that are alive, ordered by id.
 func (db *DB) LiveBrokers(ctx context.Context) ([]BrokerRow, error) {
-	return queryRows(ctx, db, brokerListSQL, Args{{"dead_ms", BrokerDeadAfter.Milliseconds()}}, scanBroker)
+	return queryRows(ctx, db, brokerListSQL, namedArgs{{"dead_ms", BrokerDeadAfter.Milliseconds()}}, scanBroker)
 }
 
 // RegisteredBrokers is LiveBrokers, but includes the brokers that have fallen silent without unregistering.
 func (db *DB) RegisteredBrokers(ctx context.Context) ([]BrokerRow, error) {
-	return queryRows(ctx, db, brokerListSQL, Args{{"dead_ms", nil}}, scanBroker)
+	return queryRows(ctx, db, brokerListSQL, namedArgs{{"dead_ms", nil}}, scanBroker)
 }
 
 func scanBroker(row pgx.CollectableRow) (b BrokerRow, err error) {
@@ -178,7 +180,7 @@ func (db *DB) Registrations(ctx context.Context, instance uuid.UUID) (r Registra
 		err = row.Scan(&n, &others)
 		return n, err
 	}
-	rows, epoch, err := queryWithEpoch(ctx, db, brokerOthersSQL, Args{{"instance", instance}, {"gone_ms", brokerGoneAfter.Milliseconds()}}, scan)
+	rows, epoch, err := queryWithEpoch(ctx, db, brokerOthersSQL, namedArgs{{"instance", instance}, {"gone_ms", brokerGoneAfter.Milliseconds()}}, scan)
 	n, err := only(rows, err)
 	return Registrations{epoch, n}, others, err
 }
@@ -189,7 +191,7 @@ func (db *DB) ExpireHeartbeat(ctx context.Context, id int32, instance uuid.UUID)
 	db.mu.Lock()
 	db.pulse = nil // another broker may now take the row, which is no sign of lost commits
 	db.mu.Unlock()
-	_, err := Query[int32](ctx, db, brokerExpireSQL, Args{{"id", id}, {"instance", instance}, {"dead_ms", BrokerDeadAfter.Milliseconds()}})
+	_, err := query[int32](ctx, db, brokerExpireSQL, namedArgs{{"id", id}, {"instance", instance}, {"dead_ms", BrokerDeadAfter.Milliseconds()}})
 	return err
 }
 
@@ -198,7 +200,7 @@ func (db *DB) Unregister(ctx context.Context, id int32, instance uuid.UUID) erro
 	db.mu.Lock()
 	db.pulse = nil // the row is deleted on purpose, which is no sign of lost commits
 	db.mu.Unlock()
-	_, err := Query[int32](ctx, db, brokerDeleteSQL, Args{{"id", id}, {"instance", instance}})
+	_, err := query[int32](ctx, db, brokerDeleteSQL, namedArgs{{"id", id}, {"instance", instance}})
 	return err
 }
 
@@ -228,4 +230,46 @@ type Address struct {
 // only embeds the engine has none.
 func (b BrokerRow) HasAddress() bool {
 	return b.Host != "" || b.Port != 0 || b.Endpoints != nil && len(b.Endpoints.Listeners) > 0
+}
+
+// ReportFailingTasks replaces the stored list of a broker's failing tasks.
+func (db *DB) ReportFailingTasks(ctx context.Context, id int32, instance uuid.UUID, tasks []FailingTask) error {
+	_, err := query[struct{}](ctx, db, brokerTasksReportSQL, namedArgs{{"id", id}, {"instance", instance}, {"tasks", tasks}})
+	return err
+}
+
+// SetForwarding stores a broker's Endpoints.Busy and Endpoints.Unreachable.
+func (db *DB) SetForwarding(ctx context.Context, id int32, instance uuid.UUID, busy bool, unreachable []int32) error {
+	_, err := query[struct{}](ctx, db, brokerForwardingSQL, namedArgs{{"id", id}, {"instance", instance}, {"busy", busy}, {"unreachable", unreachable}})
+	return err
+}
+
+// ClockReading is the database's time, with what shows that brokers have joined.
+type ClockReading struct {
+	Now           time.Time
+	Registrations int64
+	Joined        bool // an unknown process has a heartbeat; a dropped broker can return without registering again
+}
+
+// ReadClock reads the database's clock. known lists the processes that do not count as joined.
+func (db *DB) ReadClock(ctx context.Context, known []uuid.UUID) (ClockReading, error) {
+	reading, err := only(query[ClockReading](ctx, db, databaseClockSQL, namedArgs{{"known", known}, {"dead_ms", BrokerDeadAfter.Milliseconds()}}))
+	if errors.Is(err, ErrNotFound) {
+		err = fmt.Errorf("%w: the table cluster is empty", ErrSchemaDamaged)
+	}
+	return reading, err
+}
+
+// ExtendHeartbeat moves a broker's heartbeat to the present, without waiting for the disk or the standby. It reports whether the
+// process still has that id.
+func (db *DB) ExtendHeartbeat(ctx context.Context, id int32, instance uuid.UUID) (bool, error) {
+	rows, err := query[int32](ctx, db, brokerExtendSQL, namedArgs{{"id", id}, {"instance", instance}})
+	return len(rows) > 0, err
+}
+
+// EndStuckSessions ends the sessions that have held locks for at least age while they wait for a frozen or unreachable broker.
+// It returns their process ids, or ErrDenied.
+func (db *DB) EndStuckSessions(ctx context.Context, age time.Duration) ([]int32, error) {
+	rows, err := query[[]int32](ctx, db, stuckSessionsEndSQL, namedArgs{{"age_ms", age.Milliseconds()}, {"dead_ms", BrokerDeadAfter.Milliseconds()}})
+	return slices.Concat(rows...), err
 }

@@ -11,16 +11,15 @@ import (
 	"queenmq/store/internal/connpool"
 )
 
-// Query runs a statement in autocommit mode and returns its rows. A result of one column is scanned into Row, and
+// query runs a statement in autocommit mode and returns its rows. A result of one column is scanned into Row, and
 // a result of several into Row's fields of the same names. A Row of struct{} ignores the columns.
 //
-// It panics unless args has exactly the statement's parameters. It is for Queen's engine only: the statements
-// may change in any release.
-func Query[Row any](ctx context.Context, db *DB, s *Statement, args Args) ([]Row, error) {
+// It panics unless args has exactly the statement's parameters.
+func query[Row any](ctx context.Context, db *DB, s *sqlStatement, args namedArgs) ([]Row, error) {
 	return queryRows(ctx, db, s, args, scanColumns[Row])
 }
 
-// scanColumns scans a row as [Query] describes.
+// scanColumns scans a row as query describes.
 func scanColumns[Row any](row pgx.CollectableRow) (none Row, err error) {
 	switch _, ignored := any((*Row)(nil)).(*struct{}); {
 	case ignored:
@@ -32,14 +31,14 @@ func scanColumns[Row any](row pgx.CollectableRow) (none Row, err error) {
 	}
 }
 
-// queryRows is Query with a function that scans a row.
-func queryRows[Row any](ctx context.Context, db *DB, s *Statement, args Args, scan pgx.RowToFunc[Row]) ([]Row, error) {
+// queryRows is query with a function that scans a row.
+func queryRows[Row any](ctx context.Context, db *DB, s *sqlStatement, args namedArgs, scan pgx.RowToFunc[Row]) ([]Row, error) {
 	rows, _, err := queryWithEpoch(ctx, db, s, args, scan)
 	return rows, err
 }
 
-// queryWithEpoch implements Query. epoch is the database epoch of the connection that ran the statement.
-func queryWithEpoch[Row any](ctx context.Context, db *DB, s *Statement, args Args, scan pgx.RowToFunc[Row]) (res []Row, epoch int32, err error) {
+// queryWithEpoch implements query. epoch is the database epoch of the connection that ran the statement.
+func queryWithEpoch[Row any](ctx context.Context, db *DB, s *sqlStatement, args namedArgs, scan pgx.RowToFunc[Row]) (res []Row, epoch int32, err error) {
 	conn, err := db.acquire(ctx, s)
 	if err != nil {
 		return nil, 0, err
@@ -59,7 +58,7 @@ func queryWithEpoch[Row any](ctx context.Context, db *DB, s *Statement, args Arg
 
 // acquire takes a connection from the statement's pool. A call that needs the connection itself, for example to
 // put its epoch in the arguments, uses acquire and callError as queryWithEpoch does.
-func (db *DB) acquire(ctx context.Context, s *Statement) (*connpool.Conn, error) {
+func (db *DB) acquire(ctx context.Context, s *sqlStatement) (*connpool.Conn, error) {
 	if s.kind == kindOptional && db.denials.recent(s) {
 		return nil, ErrDenied
 	}
@@ -70,7 +69,7 @@ func (db *DB) acquire(ctx context.Context, s *Statement) (*connpool.Conn, error)
 	return conn, nil
 }
 
-func (db *DB) lane(s *Statement) *connpool.Lane {
+func (db *DB) lane(s *sqlStatement) *connpool.Lane {
 	switch s.pool {
 	case poolRead:
 		return db.read
@@ -90,7 +89,7 @@ func (db *DB) lane(s *Statement) *connpool.Lane {
 
 // callError translates the error of a call by the kind of its statement. It must also be called on success; see
 // writeError.
-func (db *DB) callError(s *Statement, conn *pgx.Conn, err error) error {
+func (db *DB) callError(s *sqlStatement, conn *pgx.Conn, err error) error {
 	switch {
 	case s.kind == kindOptional && isDenied(err):
 		first := db.denials.record(s)
@@ -207,6 +206,6 @@ func (db *DB) long(ctx context.Context, verb string, timeout time.Duration, f fu
 // commit that was visible before the call. Use it before telling a client, from a
 // read alone, that a change has already been made.
 func (db *DB) AwaitStandby(ctx context.Context) error {
-	_, err := Query[bool](ctx, db, standbyWaitSQL, nil)
+	_, err := query[bool](ctx, db, standbyWaitSQL, nil)
 	return err
 }

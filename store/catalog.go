@@ -80,13 +80,13 @@ func scanNamedPartition(row pgx.CollectableRow) (p PartitionRow, err error) {
 // Queues returns the existing queues that have one of the names or topic ids, in no particular
 // order.
 func (db *DB) Queues(ctx context.Context, names []string, ids []uuid.UUID) ([]QueueRow, error) {
-	return queryRows(ctx, db, queueFindSQL, Args{{"names", names}, {"ids", uuidArrayOf(ids)}}, scanQueue)
+	return queryRows(ctx, db, queueFindSQL, namedArgs{{"names", names}, {"ids", uuidArrayOf(ids)}}, scanQueue)
 }
 
 // CatalogVersion returns the number raised by every change of queues and partitions, except the
 // partitions that an HTTP queue gets beyond 1,000. A reader that sees a version sees all changes up to it.
 func (db *DB) CatalogVersion(ctx context.Context) (int64, error) {
-	return only(Query[int64](ctx, db, catalogVersionSQL, nil))
+	return only(query[int64](ctx, db, catalogVersionSQL, nil))
 }
 
 // CatalogChanges is the result of ChangedQueues.
@@ -102,7 +102,7 @@ type CatalogChanges struct {
 // of their changes, deleted ones included until they are swept.
 func (db *DB) ChangedQueues(ctx context.Context, version int64) (CatalogChanges, error) {
 	var c CatalogChanges
-	_, err := queryRows(ctx, db, queueChangedSQL, Args{{"version", version}}, func(row pgx.CollectableRow) (struct{}, error) {
+	_, err := queryRows(ctx, db, queueChangedSQL, namedArgs{{"version", version}}, func(row pgx.CollectableRow) (struct{}, error) {
 		var swept int64
 		var q *QueueRow
 		err := row.Scan(&c.Version, &swept, &q)
@@ -118,7 +118,7 @@ func (db *DB) ChangedQueues(ctx context.Context, version int64) (CatalogChanges,
 // Partitions returns a queue's partitions with numbers in [from, below), in order. Only deleted
 // idle partitions leave gaps in the numbers.
 func (db *DB) Partitions(ctx context.Context, queueID int64, from, below int) ([]PartitionRow, error) {
-	return inEpoch(queryWithEpoch(ctx, db, partitionListSQL, Args{{"queue", queueID}, {"from", from}, {"below", below}}, scanPartition))
+	return inEpoch(queryWithEpoch(ctx, db, partitionListSQL, namedArgs{{"queue", queueID}, {"from", from}, {"below", below}}, scanPartition))
 }
 
 // inEpoch sets the database epoch in which rows were read.
@@ -136,13 +136,13 @@ func (db *DB) PartitionByName(ctx context.Context, queueID int64, name string) (
 
 // PartitionsByName returns those of the named partitions that exist. A deleted queue has none.
 func (db *DB) PartitionsByName(ctx context.Context, queueID int64, names []string) ([]PartitionRow, error) {
-	return inEpoch(queryWithEpoch(ctx, db, partitionsFindSQL, Args{{"queue", queueID}, {"names", names}}, scanNamedPartition))
+	return inEpoch(queryWithEpoch(ctx, db, partitionsFindSQL, namedArgs{{"queue", queueID}, {"names", names}}, scanNamedPartition))
 }
 
 // CreatePartitions is PartitionsByName, but first creates the missing partitions of an HTTP queue. They
 // are durable only once a later write has committed.
 func (db *DB) CreatePartitions(ctx context.Context, queueID int64, names []string) ([]PartitionRow, error) {
-	return inEpoch(queryWithEpoch(ctx, db, partitionsCreateSQL, Args{{"queue", queueID}, {"names", names}}, scanNamedPartition))
+	return inEpoch(queryWithEpoch(ctx, db, partitionsCreateSQL, namedArgs{{"queue", queueID}, {"names", names}}, scanNamedPartition))
 }
 
 // NewQueue describes the queue that CreateQueue creates. Zero fields are not replaced by defaults.
@@ -164,7 +164,7 @@ func (db *DB) CreateQueue(ctx context.Context, call uuid.UUID, q NewQueue) (Queu
 		Intent   Intent            `json:"intent,omitempty"`
 		Declared map[string]string `json:"declared,omitzero"`
 	}{q.withoutNulls(), q.Intent, q.Declared}
-	row, err := found(Query[*QueueRow](ctx, db, queueCreateSQL, Args{
+	row, err := found(query[*QueueRow](ctx, db, queueCreateSQL, namedArgs{
 		{"call", call}, {"name", q.Name}, {"fixed", q.Fixed}, {"partitions", q.Partitions}, {"options", columns}, {"auto", q.AutoCreated},
 	}))
 	if errors.Is(err, ErrNotFound) {
@@ -189,7 +189,7 @@ func (o QueueOptions) withoutNulls() QueueOptions {
 
 // PrepareFirstID gives a topic a dedup window, unless somebody has set one. Only the first call has an effect.
 func (db *DB) PrepareFirstID(ctx context.Context, queueID int64, windowSeconds int) error {
-	_, err := Query[bool](ctx, db, queueFirstIDSQL, Args{{"queue", queueID}, {"window", windowSeconds}})
+	_, err := query[bool](ctx, db, queueFirstIDSQL, namedArgs{{"queue", queueID}, {"window", windowSeconds}})
 	return err
 }
 
@@ -206,7 +206,7 @@ func (db *DB) EnsurePartition(ctx context.Context, queue, partition string) (Que
 		r.p.QueueID = r.q.ID
 		return r, err
 	}
-	rows, epoch, err := queryWithEpoch(ctx, db, partitionEnsureSQL, Args{{"queue", queue}, {"partition", partition}}, scan)
+	rows, epoch, err := queryWithEpoch(ctx, db, partitionEnsureSQL, namedArgs{{"queue", queue}, {"partition", partition}}, scan)
 	r, err := only(rows, err)
 	r.p.Incarnation = epoch
 	if err == nil && r.p.ID == 0 {
@@ -218,7 +218,7 @@ func (db *DB) EnsurePartition(ctx context.Context, queue, partition string) (Que
 // EnsurePartitions is EnsurePartition for several partitions in one call. It returns the queue's
 // row. A fixed queue is left unchanged.
 func (db *DB) EnsurePartitions(ctx context.Context, queue string, partitions []string) (QueueRow, error) {
-	return only(queryRows(ctx, db, partitionsEnsureSQL, Args{{"queue", queue}, {"names", partitions}}, scanQueue))
+	return only(queryRows(ctx, db, partitionsEnsureSQL, namedArgs{{"queue", queue}, {"names", partitions}}, scanQueue))
 }
 
 // AddPartitions grows a fixed queue to count partitions. added is false if the queue is large
@@ -229,7 +229,7 @@ func (db *DB) AddPartitions(ctx context.Context, call uuid.UUID, queueID int64, 
 		Queue QueueRow
 		Added bool
 	}
-	w, err := found(Query[*widened](ctx, db, partitionsAddSQL, Args{{"call", call}, {"queue", queueID}, {"count", count}}))
+	w, err := found(query[*widened](ctx, db, partitionsAddSQL, namedArgs{{"call", call}, {"queue", queueID}, {"count", count}}))
 	return w.Queue, w.Added, err
 }
 
@@ -249,7 +249,7 @@ func (db *DB) DeleteQueue(ctx context.Context, call uuid.UUID, id int64) (QueueR
 		Queue   *QueueRow
 		Inbound string
 	}
-	r, err := only(queryRows(ctx, db, queueDeleteSQL, Args{{"call", call}, {"id", id}}, pgx.RowToStructByPos[result]))
+	r, err := only(queryRows(ctx, db, queueDeleteSQL, namedArgs{{"call", call}, {"id", id}}, pgx.RowToStructByPos[result]))
 	switch {
 	case err != nil:
 		return QueueRow{}, err
@@ -270,7 +270,7 @@ func (db *DB) SweepDeleted(ctx context.Context, rowsMax int, bytesMax int64) (do
 	if p := db.lastSweep.Load(); p != nil {
 		last = *p
 	}
-	next, err := only(queryRows(ctx, db, deletedSweepSQL, Args{
+	next, err := only(queryRows(ctx, db, deletedSweepSQL, namedArgs{
 		{"rows", rowsMax}, {"bytes", bytesMax}, {"queue", last.Queue}, {"number", last.Number},
 	}, pgx.RowToStructByPos[sweepResult]))
 	db.lastSweep.Store(&next)
@@ -296,7 +296,7 @@ func uuidArrayOf(ids []uuid.UUID) pgbinary.UUIDArray {
 // EnsureFirstPartition creates the named partition if the queue has no partitions.
 // Unlike EnsurePartition, it never recreates a queue that was deleted.
 func (db *DB) EnsureFirstPartition(ctx context.Context, queueID int64, name string) error {
-	_, err := Query[bool](ctx, db, partitionFirstSQL, Args{{"queue", queueID}, {"name", name}})
+	_, err := query[bool](ctx, db, partitionFirstSQL, namedArgs{{"queue", queueID}, {"name", name}})
 	return err
 }
 
@@ -314,8 +314,24 @@ func (db *DB) DeletedQueues(ctx context.Context, version int64) (Deletions, erro
 		err = row.Scan(&d.Version, &d.Swept, &d.TopicIDs)
 		return d, err
 	}
-	rows, epoch, err := queryWithEpoch(ctx, db, queueDeletedSQL, Args{{"version", version}}, scan)
+	rows, epoch, err := queryWithEpoch(ctx, db, queueDeletedSQL, namedArgs{{"version", version}}, scan)
 	d, err := only(rows, err)
 	d.Epoch = epoch
 	return d, err
+}
+
+// Inbound counts the messages that wait to enter a queue.
+type Inbound struct{ Timers, Outbox int }
+
+// CountInbound counts the timers and the outbox rows under a queue's name, each up to limit.
+func (db *DB) CountInbound(ctx context.Context, queue string, limit int) (Inbound, error) {
+	return only(query[Inbound](ctx, db, queueInboundSQL, namedArgs{{"queue", queue}, {"limit", limit}}))
+}
+
+// ConvertUnusedTopic turns a topic into a queue that has the named partition, unless it was written to or its options differ from topic.
+func (db *DB) ConvertUnusedTopic(ctx context.Context, queue int64, partition string, topic QueueOptions) error {
+	_, err := query[struct{}](ctx, db, topicToQueueSQL, namedArgs{
+		{"queue", queue}, {"name", partition}, {"topic", topic}, {"options", DefaultQueueOptions()},
+	})
+	return err
 }

@@ -23,7 +23,7 @@ func (db *DB) CheckpointsDue(ctx context.Context, partitionsMin int, groups []Gr
 	for i, g := range groups {
 		queues[i], names[i] = g.Queue, g.Group
 	}
-	return queryRows(ctx, db, checkpointsDueSQL, Args{{"partitions", partitionsMin}, {"queues", queues}, {"groups", names}}, func(row pgx.CollectableRow) (c Checkpoint, err error) {
+	return queryRows(ctx, db, checkpointsDueSQL, namedArgs{{"partitions", partitionsMin}, {"queues", queues}, {"groups", names}}, func(row pgx.CollectableRow) (c Checkpoint, err error) {
 		err = row.Scan(&c.Queue, &c.Group, &c.Needed, &c.Current)
 		return c, err
 	})
@@ -47,7 +47,7 @@ func (db *DB) AdvanceCheckpoint(ctx context.Context, c Checkpoint, previous Chec
 	if !previous.More() {
 		after.at = pgtype.Timestamptz{InfinityModifier: pgtype.NegativeInfinity, Valid: true}
 	}
-	return only(queryRows(ctx, db, checkpointAdvanceSQL, Args{
+	return only(queryRows(ctx, db, checkpointAdvanceSQL, namedArgs{
 		{"queue", c.Queue},
 		{"group", c.Group},
 		{"create", c.Needed},

@@ -175,7 +175,7 @@ func (db *DB) claim(ctx context.Context, r ClaimRequest, many bool) (given []Cla
 		})
 		return struct{}{}, nil
 	}
-	_, err = queryRows(ctx, db, claimSQL, Args{
+	_, err = queryRows(ctx, db, claimSQL, namedArgs{
 		{"group", r.Group},
 		{"partitions", r.Partitions},
 		{"most", r.Most},

@@ -31,7 +31,7 @@ type CompactionRow struct {
 // CompactionDue checks up to max partitions of compacted queues. It goes in order of (queue,
 // number), starting after the given pair.
 func (db *DB) CompactionDue(ctx context.Context, afterQueue int64, afterNumber, max int) ([]CompactionRow, error) {
-	return queryRows(ctx, db, compactionDueSQL, Args{
+	return queryRows(ctx, db, compactionDueSQL, namedArgs{
 		{"queue", afterQueue}, {"number", afterNumber}, {"limit", max},
 	}, func(row pgx.CollectableRow) (c CompactionRow, err error) {
 		err = row.Scan(&c.Queue, &c.Number, &c.Partition, &c.Now, &c.DirtyRatioMin, &c.TombstoneRetentionMs,
@@ -56,7 +56,7 @@ func (db *DB) ScanRows(ctx context.Context, partition, from int64, bytesMax, row
 }
 
 func (db *DB) scan(ctx context.Context, partition, from int64, bytesMax, rowsMax int) (rows []SegmentRow, aborted []AbortedTxn, err error) {
-	rows, err = queryRows(ctx, db, segmentScanSQL, Args{
+	rows, err = queryRows(ctx, db, segmentScanSQL, namedArgs{
 		{"partition", partition}, {"from", from}, {"bytes_max", bytesMax}, {"rows_max", rowsMax},
 	}, func(row pgx.CollectableRow) (s SegmentRow, err error) {
 		var flat []int64
@@ -87,7 +87,7 @@ var ErrNotCompacted = errors.New("the queue is not compacted")
 // the partition's last segment. It changes nothing else, so a call with an unknown outcome may be
 // retried or abandoned. It returns ErrNotCompacted if the queue is no longer compacted.
 func (db *DB) CompactSegments(ctx context.Context, partition int64, segs []CompactedSegment) (done int, err error) {
-	n, err := only(Query[*int](ctx, db, segmentsCompactSQL, editArgs(partition, segs)))
+	n, err := only(query[*int](ctx, db, segmentsCompactSQL, editArgs(partition, segs)))
 	switch {
 	case err != nil:
 		return 0, err
@@ -103,12 +103,12 @@ func (db *DB) CompactSegments(ctx context.Context, partition int64, segs []Compa
 // TrimSegments replaces segments with versions that have only the kept offsets. It changes nothing and returns false
 // if one of them has changed, or a group needs another offset of them.
 func (db *DB) TrimSegments(ctx context.Context, partition int64, kept []int64, segs []CompactedSegment) (bool, error) {
-	args := append(editArgs(partition, segs), Args{{"kept", kept}}...)
-	return only(Query[bool](ctx, db, segmentsTrimSQL, args))
+	args := append(editArgs(partition, segs), namedArgs{{"kept", kept}}...)
+	return only(query[bool](ctx, db, segmentsTrimSQL, args))
 }
 
 // editArgs returns the fields of segs as arrays.
-func editArgs(partition int64, segs []CompactedSegment) Args {
+func editArgs(partition int64, segs []CompactedSegment) namedArgs {
 	var (
 		end     = make([]int64, len(segs))
 		was     = make([][]byte, len(segs))
@@ -121,7 +121,7 @@ func editArgs(partition int64, segs []CompactedSegment) Args {
 	for i, s := range segs {
 		end[i], was[i], newEnd[i], records[i], size[i], header[i], data[i] = s.End, s.Was, s.NewEnd, int32(s.Records), int32(s.Size), s.Header, s.Data
 	}
-	return Args{
+	return namedArgs{
 		{"partition", partition}, {"end", end}, {"was", was}, {"new_end", newEnd}, {"records", records}, {"size", size}, {"header", header}, {"data", data},
 	}
 }
@@ -142,8 +142,28 @@ func (db *DB) CompactionDone(ctx context.Context, partition int64, c Compacted) 
 	if !c.TombstonesDue.IsZero() {
 		due = &c.TombstonesDue
 	}
-	_, err := Query[struct{}](ctx, db, compactionDoneSQL, Args{
+	_, err := query[struct{}](ctx, db, compactionDoneSQL, namedArgs{
 		{"partition", partition}, {"clean_to", c.CleanTo}, {"clean_bytes", c.CleanBytes}, {"clean_total", c.CleanTotal}, {"tombstones_due", due},
 	})
 	return err
+}
+
+// BeginCompaction records which offsets from from to below before each group has finished. It precedes the first pass over them.
+func (db *DB) BeginCompaction(ctx context.Context, partition, from, before int64) error {
+	_, err := query[struct{}](ctx, db, compactionBeginSQL, namedArgs{{"partition", partition}, {"from", from}, {"before", before}})
+	return err
+}
+
+// TrimCandidate is a row of trim_due. That function's SQL file describes it.
+type TrimCandidate struct {
+	EndOffset int64
+	Size      int
+	Due       bool
+	Header    []byte
+	Kept      []int64
+}
+
+// TrimCandidates returns a page of the segments that end from one offset to below another.
+func (db *DB) TrimCandidates(ctx context.Context, partition, from, before int64) ([]TrimCandidate, error) {
+	return query[TrimCandidate](ctx, db, trimDueSQL, namedArgs{{"partition", partition}, {"from", from}, {"before", before}})
 }

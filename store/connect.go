@@ -115,7 +115,7 @@ func applySettings(ctx context.Context, conn *pgx.Conn, settings map[string]stri
 	for name, value := range settings {
 		names, values = append(names, name), append(values, value)
 	}
-	if _, err := conn.Exec(ctx, settingsApplySQL.text, append([]any{pgx.QueryExecModeExec}, settingsApplySQL.bind(Args{{"names", names}, {"values", values}})...)...); err != nil {
+	if _, err := conn.Exec(ctx, settingsApplySQL.text, append([]any{pgx.QueryExecModeExec}, settingsApplySQL.bind(namedArgs{{"names", names}, {"values", values}})...)...); err != nil {
 		return fmt.Errorf("apply session settings: %w", err)
 	}
 	return nil

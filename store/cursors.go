@@ -56,7 +56,7 @@ func (db *DB) CommitCursors(ctx context.Context, group string, under Fence, curs
 		if proceed != nil && !proceed(reset != nil) {
 			return nil, fmt.Errorf("commit offsets of %q: %w: the commit has waited too long", group, ErrUnavailable)
 		}
-		reset, err = only(queryRows(ctx, db, cursorCommitSQL, Args{
+		reset, err = only(queryRows(ctx, db, cursorCommitSQL, namedArgs{
 			{"group", group},
 			{"slot", under.Slot},
 			{"slot_epoch", under.Epoch},
@@ -116,7 +116,7 @@ type SeekResult struct {
 func (db *DB) Seek(ctx context.Context, queue int64, group string, members *KafkaGroup, cursors []CursorRow) (SeekResult, error) {
 	parts, offsets, epochs, metadata := cursorColumns(cursors)
 	slot, id := members.params()
-	return only(queryRows(ctx, db, groupSeekSQL, Args{
+	return only(queryRows(ctx, db, groupSeekSQL, namedArgs{
 		{"group", group},
 		{"slot", slot},
 		{"id", id},
@@ -162,9 +162,9 @@ func cursorColumns(cursors []CursorRow) (parts, offsets []int64, epochs []int32,
 // the log start, and no CommittedAt.
 func (db *DB) Cursors(ctx context.Context, group string, partitions []int64) ([]CursorRow, error) {
 	if partitions == nil {
-		return queryRows(ctx, db, cursorListSQL, Args{{"group", group}, {"limit", nil}}, scanCursor)
+		return queryRows(ctx, db, cursorListSQL, namedArgs{{"group", group}, {"limit", nil}}, scanCursor)
 	}
-	return queryRows(ctx, db, cursorFindSQL, Args{{"group", group}, {"partitions", partitions}}, scanCursor)
+	return queryRows(ctx, db, cursorFindSQL, namedArgs{{"group", group}, {"partitions", partitions}}, scanCursor)
 }
 
 func scanCursor(row pgx.CollectableRow) (c CursorRow, err error) {
@@ -181,12 +181,12 @@ var ErrLeased = errors.New("leased")
 
 // Groups returns the sorted names of the groups that have a committed offset.
 func (db *DB) Groups(ctx context.Context) ([]string, error) {
-	return Query[string](ctx, db, groupListSQL, nil)
+	return query[string](ctx, db, groupListSQL, nil)
 }
 
 // HasCursors reports whether a group has a committed offset in an existing queue.
 func (db *DB) HasCursors(ctx context.Context, group string) (bool, error) {
-	return only(Query[bool](ctx, db, groupFindSQL, Args{{"group", group}}))
+	return only(query[bool](ctx, db, groupFindSQL, namedArgs{{"group", group}}))
 }
 
 // CursorScope selects the committed offsets that DeleteCursors deletes.
@@ -219,7 +219,7 @@ func (db *DB) DeleteCursors(ctx context.Context, call uuid.UUID, group string, u
 		After   int64
 	}
 	slot, id := scope.Members.params()
-	s, err := only(Query[step](ctx, db, groupDeleteSQL, Args{
+	s, err := only(query[step](ctx, db, groupDeleteSQL, namedArgs{
 		{"call", call},
 		{"group", group},
 		{"slot", under.Slot},
@@ -251,10 +251,41 @@ func (db *DB) DeleteCursors(ctx context.Context, call uuid.UUID, group string, u
 // has no committed offset. It returns the names of the group's queues, or none if the group does
 // not exist.
 func (db *DB) SetSubscription(ctx context.Context, group string, at time.Time) ([]string, error) {
-	return Query[string](ctx, db, subscriptionSetSQL, Args{{"group", group}, {"at", at}})
+	return query[string](ctx, db, subscriptionSetSQL, namedArgs{{"group", group}, {"at", at}})
 }
 
 // NewProducerID returns an id that no producer was given before.
 func (db *DB) NewProducerID(ctx context.Context) (int64, error) {
-	return only(Query[int64](ctx, db, producerIDNewSQL, nil))
+	return only(query[int64](ctx, db, producerIDNewSQL, nil))
+}
+
+// SeekEffect is what a seek would do in one partition.
+type SeekEffect struct {
+	Skipped int64 // unfinished offsets that the group would pass
+	Gone    bool  // the log no longer reaches back to the time of the seek
+}
+
+// SeekEffects returns, for each partition, the effect of moving a group to its offset. to is zero unless the seek is to a time.
+func (db *DB) SeekEffects(ctx context.Context, group string, partitions, offsets []int64, to time.Time) ([]SeekEffect, error) {
+	return query[SeekEffect](ctx, db, seekEffectsSQL, namedArgs{
+		{"group", group}, {"partitions", partitions}, {"offsets", offsets}, {"time", orNull(to)},
+	})
+}
+
+// GroupOffset is a group's offset in a partition, as __consumer_offsets shows it.
+type GroupOffset struct {
+	Queue       int64
+	Number      int32
+	GroupName   string
+	Committed   int64
+	LeaderEpoch int32
+	Metadata    []byte
+	CommittedMs int64
+	HTTPLags    bool // an HTTP group has not reached the end of the partition
+}
+
+// OffsetsTopicOffsets returns the offsets that __consumer_offsets shows. For each queue, it reads the partitions with the numbers
+// from first to below end.
+func (db *DB) OffsetsTopicOffsets(ctx context.Context, queues []int64, first, end []int) ([]GroupOffset, error) {
+	return query[GroupOffset](ctx, db, offsetsTopicOffsetsSQL, namedArgs{{"queue", queues}, {"first", first}, {"end", end}})
 }

@@ -17,7 +17,7 @@ type OffsetCommit struct {
 func (db *DB) CommitFast(ctx context.Context, commits []OffsetCommit) (stored []bool, err error) {
 	rows, commitOf := fastCommitRows(commits)
 	partitions, offsets, epochs, metadata := cursorColumns(rows)
-	numbers, err := only(Query[[]int32](ctx, db, cursorsCommitFastSQL, Args{
+	numbers, err := only(query[[]int32](ctx, db, cursorsCommitFastSQL, namedArgs{
 		{"group", column(commits, func(c *OffsetCommit) string { return c.Group })},
 		{"slot", column(commits, func(c *OffsetCommit) int32 { return int32(c.Fence.Slot) })},
 		{"slot_epoch", column(commits, func(c *OffsetCommit) int64 { return c.Fence.Epoch })},

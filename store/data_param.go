@@ -18,7 +18,7 @@ type dataPlaceholder struct{}
 // queryWithData runs a query with one large bytea parameter, which is passed in pieces. It avoids
 // the copy that pgx would make into a growing parameter buffer before it builds the protocol
 // message. The statement is prepared under its name, once per connection.
-func queryWithData(ctx context.Context, conn *pgx.Conn, s *Statement, args []any, data [][]byte) (pgx.Rows, error) {
+func queryWithData(ctx context.Context, conn *pgx.Conn, s *sqlStatement, args []any, data [][]byte) (pgx.Rows, error) {
 	at := slices.Index(args, any(dataPlaceholder{}))
 	if at < 0 {
 		panic("BUG: no argument is the data placeholder")
@@ -91,7 +91,7 @@ func (p *paramBuffer) release() {
 
 // deallocateIfInvalid deallocates a statement if err suggests that the server has lost it or that its plan
 // is no longer valid. The next query prepares it again.
-func deallocateIfInvalid(ctx context.Context, conn *pgx.Conn, s *Statement, err error) {
+func deallocateIfInvalid(ctx context.Context, conn *pgx.Conn, s *sqlStatement, err error) {
 	var pe *pgconn.PgError
 	if errors.As(err, &pe) && (pe.Code == "26000" || pe.Code == "0A000") {
 		_ = conn.Deallocate(ctx, s.name) // if this fails, the connection is lost too

@@ -74,7 +74,7 @@ func (db *DB) NextDeadLetters(ctx context.Context, f DeadFilter, limit int) ([]D
 
 // NewestDeadLetter returns an id that no existing dead letter of a queue exceeds, or 0 if there is none.
 func (db *DB) NewestDeadLetter(ctx context.Context, queue int64) (int64, error) {
-	return only(Query[int64](ctx, db, deadLetterNewestSQL, Args{{"queue", queue}}))
+	return only(query[int64](ctx, db, deadLetterNewestSQL, namedArgs{{"queue", queue}}))
 }
 
 func (db *DB) listDeadLetters(ctx context.Context, f DeadFilter, limit, skip int, count bool) (letters []DeadLetter, total int, err error) {
@@ -83,7 +83,7 @@ func (db *DB) listDeadLetters(ctx context.Context, f DeadFilter, limit, skip int
 		return l, err
 	}
 	first, last := f.idRange()
-	letters, err = queryRows(ctx, db, deadLetterListSQL, Args{
+	letters, err = queryRows(ctx, db, deadLetterListSQL, namedArgs{
 		{"queue", f.Queue},
 		{"first_id", first},
 		{"last_id", last},
@@ -104,7 +104,7 @@ func (db *DB) listDeadLetters(ctx context.Context, f DeadFilter, limit, skip int
 
 // DeadLetterGroups returns the sorted names of the groups that have dead letters in a queue.
 func (db *DB) DeadLetterGroups(ctx context.Context, queue int64) ([]string, error) {
-	return Query[string](ctx, db, deadLetterGroupsSQL, Args{{"queue", queue}})
+	return query[string](ctx, db, deadLetterGroupsSQL, namedArgs{{"queue", queue}})
 }
 
 // DeadSegment returns a segment that was kept for dead letters, or ErrNotFound if they have been
@@ -127,7 +127,7 @@ func (db *DB) DeadSegments(ctx context.Context, keys []DeadSegmentKey, bytesMax 
 		err = row.Scan(&s.Partition, &s.End, &s.Base, &s.CreatedAt, &s.MaxTimestamp, &s.Epoch, &s.Records, &s.Size, &s.Header, &s.Data)
 		return s, err
 	}
-	rows, err := queryRows(ctx, db, deadSegmentsFindSQL, Args{
+	rows, err := queryRows(ctx, db, deadSegmentsFindSQL, namedArgs{
 		{"partitions", column(keys, func(k *DeadSegmentKey) int64 { return k.Partition })},
 		{"keys", column(keys, func(k *DeadSegmentKey) int64 { return k.End })},
 		{"bytes", max(bytesMax, 1)},
@@ -139,15 +139,83 @@ func (db *DB) DeadSegments(ctx context.Context, keys []DeadSegmentKey, bytesMax 
 // DeleteDeadLetters deletes dead letters and returns how many existed. A retry with the same call
 // id returns the first attempt's result.
 func (db *DB) DeleteDeadLetters(ctx context.Context, call uuid.UUID, ids []int64) (int, error) {
-	return only(Query[int](ctx, db, deadLettersDeleteSQL, Args{{"call", call}, {"ids", ids}}))
+	return only(query[int](ctx, db, deadLettersDeleteSQL, namedArgs{{"call", call}, {"ids", ids}}))
 }
 
 // PartitionPlace returns a partition's queue name, its own name and its log start offset, or
 // ErrNotFound.
 func (db *DB) PartitionPlace(ctx context.Context, partition int64) (queue, name string, logStart int64, err error) {
-	_, err = only(queryRows(ctx, db, partitionLocateSQL, Args{{"partition", partition}}, func(row pgx.CollectableRow) (_ struct{}, err error) {
+	_, err = only(queryRows(ctx, db, partitionLocateSQL, namedArgs{{"partition", partition}}, func(row pgx.CollectableRow) (_ struct{}, err error) {
 		err = row.Scan(&queue, &name, &logStart)
 		return struct{}{}, err
 	}))
 	return queue, name, logStart, err
+}
+
+// Replay holds the parameters of dead_letters_replay. That function's SQL file describes them.
+type Replay struct {
+	Call          uuid.UUID
+	Letters, Keys []int64
+	Hashes        [][16]byte
+	Searched      []int64
+	Copies        []LetterCopy
+}
+
+// LetterCopy is the offset of a message that has the same id as a dead letter.
+type LetterCopy struct {
+	Letter int64 `json:"letter"`
+	Offset int64 `json:"offset"`
+}
+
+// Replayed is the result of a replay for one dead letter.
+type Replayed struct {
+	Status    string `json:"status"`
+	Partition string `json:"partition"`
+	Offset    int64  `json:"offset"`
+}
+
+// ReplayDeadLetters returns dead letters to their group, and returns a result for each.
+func (db *DB) ReplayDeadLetters(ctx context.Context, r *Replay) ([]Replayed, error) {
+	return only(query[[]Replayed](ctx, db, deadLettersReplaySQL, namedArgs{
+		{"call", r.Call}, {"letters", r.Letters}, {"keys", r.Keys}, {"hashes", r.Hashes}, {"copies", r.Copies}, {"searched", r.Searched},
+	}))
+}
+
+// IDCopy is the place of a message with an id hash.
+type IDCopy struct {
+	Partition, Offset int64
+	Hash              [16]byte
+}
+
+// ReplayCopies finds id hashes, each in its element of partitions, from the group's lowest unfinished offset on. No pair may occur twice.
+// For each partition, a row with a hash of zeros has the offset below which the search is complete.
+func (db *DB) ReplayCopies(ctx context.Context, group string, partitions []int64, hashes [][16]byte) ([]IDCopy, error) {
+	return query[IDCopy](ctx, db, replayCopiesSQL, namedArgs{{"partitions", partitions}, {"hashes", hashes}, {"group", group}})
+}
+
+// DeadCopy is a segment that was copied for dead letters.
+type DeadCopy struct {
+	Partition, Key int64
+	Letters        []int64 // their offsets; nil unless the copy is worth trimming
+}
+
+// DeadCopies returns up to limit of the segments that were copied for dead letters, after a key.
+func (db *DB) DeadCopies(ctx context.Context, after DeadSegmentKey, limit int) ([]DeadCopy, error) {
+	return query[DeadCopy](ctx, db, deadSegmentsTrimmableSQL, namedArgs{{"partition", after.Partition}, {"key", after.End}, {"limit", limit}})
+}
+
+// TrimDeadSegment replaces a copied segment with one that has only the offsets kept, unless it has gained a dead letter at another offset.
+func (db *DB) TrimDeadSegment(ctx context.Context, key DeadSegmentKey, kept []int64, e *CompactedSegment) error {
+	_, err := query[struct{}](ctx, db, deadSegmentTrimSQL, namedArgs{
+		{"partition", key.Partition},
+		{"key", key.End},
+		{"new_end", e.NewEnd},
+		{"kept", kept},
+		{"records", e.Records},
+		{"size", e.Size},
+		{"was", e.Was},
+		{"header", e.Header},
+		{"data", e.Data},
+	})
+	return err
 }

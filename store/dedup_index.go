@@ -13,7 +13,7 @@ import (
 // the index of each to the number of its original's partition. It locks nothing, so an append still decides.
 func (db *DB) FindIndexedIDs(ctx context.Context, queue int64, hashes [][16]byte) (map[int]int, error) {
 	type hit struct{ Position, Number int }
-	hits, err := queryRows(ctx, db, idsIndexedSQL, Args{{"queue", queue}, {"hashes", pgbinary.UUIDArray(hashes)}}, pgx.RowToStructByPos[hit])
+	hits, err := queryRows(ctx, db, idsIndexedSQL, namedArgs{{"queue", queue}, {"hashes", pgbinary.UUIDArray(hashes)}}, pgx.RowToStructByPos[hit])
 	numbers := make(map[int]int, len(hits))
 	for _, h := range hits {
 		numbers[h.Position-1] = h.Number
@@ -41,7 +41,7 @@ func (db *DB) ExpireIndexedIDs(ctx context.Context, c *IndexCursor, keepSeconds,
 	for queue, at := range c.from {
 		queues, from = append(queues, queue), append(from, at)
 	}
-	visits, err := queryRows(ctx, db, dedupExpireSQL, Args{
+	visits, err := queryRows(ctx, db, dedupExpireSQL, namedArgs{
 		{"after", c.after}, {"queues", queues}, {"from", from}, {"keep", keepSeconds}, {"rows", rowsMax},
 	}, pgx.RowToStructByPos[visit])
 	if err != nil {
@@ -81,7 +81,7 @@ func (db *DB) FindStoredIDs(ctx context.Context, queue int64, window int, search
 			c.addSegment(&searches[i], int32(i+1), searches[i].Epoch == epoch)
 			last = append(last, int32(len(c.hashes)))
 		}
-		rows, actual, err := queryWithEpoch(ctx, db, idsStoredSQL, Args{
+		rows, actual, err := queryWithEpoch(ctx, db, idsStoredSQL, namedArgs{
 			{"queue", queue},
 			{"window", window},
 			{"partition", partitionIDs(searches)},
@@ -131,7 +131,7 @@ func (db *DB) FindIDCopies(ctx context.Context, span Span, hash [16]byte, uid *U
 	if uid != nil {
 		hi, lo = append(hi, uid.Hi), append(lo, uid.Lo)
 	}
-	return queryRows(ctx, db, idFindSQL, Args{
+	return queryRows(ctx, db, idFindSQL, namedArgs{
 		{"queue", span.Queue}, {"from", span.From}, {"to", span.To}, {"hash", hash}, {"uid_hi", hi}, {"uid_lo", lo}, {"copies", copies},
 	}, pgx.RowToStructByPos[IDRow])
 }

@@ -111,8 +111,8 @@ func (db *DB) DeliverFast(ctx context.Context, call uuid.UUID, acks []RangeAck, 
 func (db *DB) LoadClaim(ctx context.Context, c *Claim) { db.loadObjects(ctx, c.Segments) }
 
 // deliverFastCall returns the smallest statement that serves the requests, and its arguments.
-func deliverFastCall(call uuid.UUID, acks []RangeAck, claims []FastClaim, epoch int32) (*Statement, Args) {
-	ackArgs := Args{
+func deliverFastCall(call uuid.UUID, acks []RangeAck, claims []FastClaim, epoch int32) (*sqlStatement, namedArgs) {
+	ackArgs := namedArgs{
 		{"call", call},
 		{"ack_group", column(acks, func(a *RangeAck) string { return a.Group })},
 		{"ack_partition", column(acks, func(a *RangeAck) int64 { return a.Partition })},
@@ -138,7 +138,7 @@ func deliverFastCall(call uuid.UUID, acks []RangeAck, claims []FastClaim, epoch 
 			rated = append(rated, int32(i+1))
 		}
 	}
-	claimArgs := Args{
+	claimArgs := namedArgs{
 		{"group", column(claims, func(c *FastClaim) string { return c.Group })},
 		{"partition", column(claims, func(c *FastClaim) int64 { return c.Partitions[0] })},
 		{"lease", pgbinary.UUIDArray(column(claims, func(c *FastClaim) [16]byte { return c.Lease }))},
@@ -153,7 +153,7 @@ func deliverFastCall(call uuid.UUID, acks []RangeAck, claims []FastClaim, epoch 
 	if len(acks) == 0 && unsure == nil {
 		return claimsFastSQL, claimArgs
 	}
-	return deliverFastSQL, slices.Concat(ackArgs, claimArgs, Args{{"new", unsure}})
+	return deliverFastSQL, slices.Concat(ackArgs, claimArgs, namedArgs{{"new", unsure}})
 }
 
 // readAcks reads the result of acks_fast.

@@ -39,21 +39,21 @@ func isDenied(err error) bool {
 // denials remembers when the server last denied each query.
 type denials struct {
 	mu sync.Mutex
-	at map[*Statement]time.Time // guarded by mu
+	at map[*sqlStatement]time.Time // guarded by mu
 }
 
-func (d *denials) recent(s *Statement) bool {
+func (d *denials) recent(s *sqlStatement) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	at, ok := d.at[s]
 	return ok && time.Since(at) < deniedRetry
 }
 
-func (d *denials) record(s *Statement) (first bool) {
+func (d *denials) record(s *sqlStatement) (first bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.at == nil {
-		d.at = map[*Statement]time.Time{}
+		d.at = map[*sqlStatement]time.Time{}
 	}
 	_, known := d.at[s]
 	d.at[s] = time.Now()

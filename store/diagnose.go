@@ -122,7 +122,7 @@ func Diagnose(ctx context.Context, cfg Config) (*Diagnosis, error) {
 		d.SchemaErr = checkFunctions(ctx, conn, cfg.Schema)
 	}
 	if d.SchemaErr == nil {
-		rows, _ := conn.Query(ctx, brokerListSQL.text, brokerListSQL.bind(Args{{"dead_ms", BrokerDeadAfter.Milliseconds()}})...) // CollectRows returns the error
+		rows, _ := conn.Query(ctx, brokerListSQL.text, brokerListSQL.bind(namedArgs{{"dead_ms", BrokerDeadAfter.Milliseconds()}})...) // CollectRows returns the error
 		d.Brokers, d.SchemaErr = pgx.CollectRows(rows, scanBroker)
 	} else if err := checkNames(ctx, conn, cfg.Schema, migrationFiles, shippedFunctions()); errors.Is(err, ErrNameConflict) {
 		d.SchemaErr = err
@@ -131,7 +131,7 @@ func Diagnose(ctx context.Context, cfg Config) (*Diagnosis, error) {
 		d.SchemaErr, d.Brokers = err, nil
 	}
 	if d.SchemaErr == nil {
-		d.SchemaErr = conn.QueryRow(ctx, objectStoreReadSQL.text, objectStoreReadSQL.bind(Args{{"dead_ms", BrokerDeadAfter.Milliseconds()}})...).Scan(&d.ObjectStore)
+		d.SchemaErr = conn.QueryRow(ctx, objectStoreReadSQL.text, objectStoreReadSQL.bind(namedArgs{{"dead_ms", BrokerDeadAfter.Milliseconds()}})...).Scan(&d.ObjectStore)
 	}
 	if d.ObjectStore.Recorded {
 		d.SchemaErr = conn.QueryRow(ctx, objectsHeldSQL.text).Scan(&d.ObjectDeletion)
@@ -148,12 +148,12 @@ func Diagnose(ctx context.Context, cfg Config) (*Diagnosis, error) {
 		topics, _ := conn.Query(ctx, partitionScopeTopicsSQL.text) // CollectRows returns the error
 		d.PartitionScopeTopics, d.PartitionScopeErr = pgx.CollectRows(topics, pgx.RowTo[string])
 		d.OutboxErr = conn.QueryRow(ctx, outboxBacklogSQL.text).Scan(&d.Outbox)
-		d.TimersErr = conn.QueryRow(ctx, timerTotalsSQL.text, timerTotalsSQL.bind(Args{{"count_max", timerTotalsCounted}})...).Scan(&d.Timers)
+		d.TimersErr = conn.QueryRow(ctx, timerTotalsSQL.text, timerTotalsSQL.bind(namedArgs{{"count_max", timerTotalsCounted}})...).Scan(&d.Timers)
 		jobs, _ := conn.Query(ctx, jobsDiagnosisSQL.text) // CollectRows returns the error
 		d.Jobs, d.JobsErr = pgx.CollectRows(jobs, pgx.RowToStructByPos[GroupJobs])
 		workers, _ := conn.Query(ctx, workerWarningsAllSQL.text) // CollectRows returns the error
 		d.WorkerWarnings, d.WorkerWarningsErr = pgx.CollectRows(workers, pgx.RowToStructByPos[WorkerWarning])
-		tasks, _ := conn.Query(ctx, failingTasksSQL.text, failingTasksSQL.bind(Args{{"dead_ms", BrokerDeadAfter.Milliseconds()}})...) // CollectRows returns the error
+		tasks, _ := conn.Query(ctx, failingTasksSQL.text, failingTasksSQL.bind(namedArgs{{"dead_ms", BrokerDeadAfter.Milliseconds()}})...) // CollectRows returns the error
 		d.FailingTasks, d.FailingTasksErr = pgx.CollectRows(tasks, pgx.RowTo[FailingTask])
 		d.IdleGroups, d.IdleGroupsErr = readIdleGroups(ctx, conn, idlePartitionsMax)
 	}
@@ -162,7 +162,7 @@ func Diagnose(ctx context.Context, cfg Config) (*Diagnosis, error) {
 
 // readServer reads the facts that need no migrated schema.
 func (d *Diagnosis) readServer(ctx context.Context, conn *pgx.Conn, schema string) (err error) {
-	d.Health, err = readHealth(func(sql *Statement, args Args) (fields []byte, err error) {
+	d.Health, err = readHealth(func(sql *sqlStatement, args namedArgs) (fields []byte, err error) {
 		err = conn.QueryRow(ctx, sql.text, sql.bind(args)...).Scan(&fields)
 		return fields, err
 	})
@@ -173,7 +173,7 @@ func (d *Diagnosis) readServer(ctx context.Context, conn *pgx.Conn, schema strin
 		return fmt.Errorf("read settings: %w", err)
 	}
 	var stats struct{ Tables []TableStats }
-	if err := conn.QueryRow(ctx, diagnosisSQL.text, diagnosisSQL.bind(Args{{"schema", schema}})...).Scan(&stats); isDenied(err) {
+	if err := conn.QueryRow(ctx, diagnosisSQL.text, diagnosisSQL.bind(namedArgs{{"schema", schema}})...).Scan(&stats); isDenied(err) {
 		d.Denied = append(d.Denied, SourceTables)
 	} else if err != nil {
 		return fmt.Errorf("read table statistics: %w", err)
@@ -183,14 +183,14 @@ func (d *Diagnosis) readServer(ctx context.Context, conn *pgx.Conn, schema strin
 	if err != nil {
 		return err
 	}
-	if err := conn.QueryRow(ctx, publicationsSQL.text, publicationsSQL.bind(Args{{"schema", schema}, {"tables", TableNames()}})...).Scan(&d.Publications); isDenied(err) {
+	if err := conn.QueryRow(ctx, publicationsSQL.text, publicationsSQL.bind(namedArgs{{"schema", schema}, {"tables", TableNames()}})...).Scan(&d.Publications); isDenied(err) {
 		d.Denied = append(d.Denied, SourcePublications)
 	} else if err != nil {
 		return fmt.Errorf("list publications: %w", err)
 	}
 	d.Installations, err = installations(ctx, conn)
 	if err == nil {
-		if err := conn.QueryRow(ctx, noFeedbackSQL.text, noFeedbackSQL.bind(Args{{"installations", d.Installations}, {"tables", TableNames()}})...).Scan(&d.StandbysWithoutFeedback); err != nil && !isDenied(err) {
+		if err := conn.QueryRow(ctx, noFeedbackSQL.text, noFeedbackSQL.bind(namedArgs{{"installations", d.Installations}, {"tables", TableNames()}})...).Scan(&d.StandbysWithoutFeedback); err != nil && !isDenied(err) {
 			return fmt.Errorf("find standbys without feedback: %w", err)
 		}
 		d.DumpErr = checkDumpReaders(ctx, conn, schema, d.Installations)

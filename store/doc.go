@@ -36,12 +36,12 @@
 //
 // # Statements
 //
-// The text of a statement is in the directory query, with parameters of the form @name. statements.go declares it
-// as a [Statement], with its kind, its pool and the action that names it in errors. The kind decides whether a call
-// waits for the synchronous standby, and what a lost response means. [Query] runs a statement with [Args].
+// Only this package runs statements. Callers use the methods of [DB], which have typed arguments and rows. A method
+// and its types are in the file of their subject.
 //
-// The engine passes the exported statements to Query itself. The others are run by methods of [DB], which convert
-// their arguments and rows.
+// The text of a statement is in the directory query, with parameters of the form @name. statements.go declares it
+// with its kind, its pool and the action that names it in errors. The kind decides whether a call waits for the
+// synchronous standby, and what a lost response means. The function query in call.go runs it.
 //
 // # Files
 //

@@ -26,7 +26,7 @@ func findDumpReaders(ctx context.Context, conn *pgx.Conn, schema string, install
 		}
 	}
 	r.schema = schema
-	if err := conn.QueryRow(ctx, dumpReadersSQL.text, dumpReadersSQL.bind(Args{{"schema", schema}, {"relations", relations}, {"installations", installations}})...).Scan(&r.failing, &r.working, &r.owner, &r.shared); err != nil {
+	if err := conn.QueryRow(ctx, dumpReadersSQL.text, dumpReadersSQL.bind(namedArgs{{"schema", schema}, {"relations", relations}, {"installations", installations}})...).Scan(&r.failing, &r.working, &r.owner, &r.shared); err != nil {
 		return r, fmt.Errorf("find the roles that may run pg_dump: %w", err)
 	}
 	return r, nil

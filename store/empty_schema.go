@@ -53,13 +53,13 @@ func initializeEmptySchema(ctx context.Context, conn *pgx.Conn, cfg Config, migr
 			batch.Queue(insert)
 		}
 	}
-	batch.Queue(versionInsertSQL.text, versionInsertSQL.bind(Args{{"version", len(applied)}})...)
+	batch.Queue(versionInsertSQL.text, versionInsertSQL.bind(namedArgs{{"version", len(applied)}})...)
 	if len(applied) >= previousSchemaVersion {
-		batch.Queue(olderReleasesExcludeSQL.text, olderReleasesExcludeSQL.bind(Args{{"version", previousSchemaVersion}, {"level", previousFeatureLevel}})...)
+		batch.Queue(olderReleasesExcludeSQL.text, olderReleasesExcludeSQL.bind(namedArgs{{"version", previousSchemaVersion}, {"level", previousFeatureLevel}})...)
 	}
 	files := slices.Concat(applied, functions)
-	batch.Queue(filesPutSQL.text, filesPutSQL.bind(Args{{"names", fileNames(files)}, {"checksums", column(files, (*sqlFile).checksum)}})...)
-	batch.Queue(functionsKeepSQL.text, functionsKeepSQL.bind(Args{
+	batch.Queue(filesPutSQL.text, filesPutSQL.bind(namedArgs{{"names", fileNames(files)}, {"checksums", column(files, (*sqlFile).checksum)}})...)
+	batch.Queue(functionsKeepSQL.text, functionsKeepSQL.bind(namedArgs{
 		{"names", fileNames(functions)}, {"version", countMigrations(migrations)}, {"level", cfg.supportedLevel()},
 	})...)
 	if err := conn.SendBatch(ctx, &batch).Close(); err != nil {
@@ -74,7 +74,7 @@ func initializeEmptySchema(ctx context.Context, conn *pgx.Conn, cfg Config, migr
 // It fails if the schema holds or awaits data, which a new installation would hide or open to every client.
 func checkEmptySchema(ctx context.Context, conn *pgx.Conn, schema string, migrations fs.FS) ([]sqlFile, error) {
 	var subscribed bool
-	if err := conn.QueryRow(ctx, tablesSubscribedSQL.text, tablesSubscribedSQL.bind(Args{{"tables", TableNames()}})...).Scan(&subscribed); err != nil && !isDenied(err) {
+	if err := conn.QueryRow(ctx, tablesSubscribedSQL.text, tablesSubscribedSQL.bind(namedArgs{{"tables", TableNames()}})...).Scan(&subscribed); err != nil && !isDenied(err) {
 		return nil, fmt.Errorf("find subscriptions: %w", err)
 	}
 	if subscribed {

@@ -19,7 +19,7 @@ type ExpirableRow struct {
 // ExpirableGroups returns up to groupsMax such groups, in order of name and
 // starting above after. age is the threshold for ExpirableRow.Old.
 func (db *DB) ExpirableGroups(ctx context.Context, after string, groupsMax int, age time.Duration) ([]ExpirableRow, error) {
-	return queryRows(ctx, db, groupExpirableSQL, Args{{"from", after}, {"limit", groupsMax}, {"age_ms", age.Milliseconds()}}, pgx.RowToStructByPos[ExpirableRow])
+	return queryRows(ctx, db, groupExpirableSQL, namedArgs{{"from", after}, {"limit", groupsMax}, {"age_ms", age.Milliseconds()}}, pgx.RowToStructByPos[ExpirableRow])
 }
 
 // GroupsSeen records that groups have, or just had, members. It also deletes the activity rows of
@@ -28,7 +28,7 @@ func (db *DB) GroupsSeen(ctx context.Context, groups []string, keepFor time.Dura
 	if groups == nil {
 		groups = []string{}
 	}
-	_, err := Query[struct{}](ctx, db, groupsSeenSQL, Args{{"group", groups}, {"forget_ms", keepFor.Milliseconds()}, {"rows", rowsMax}})
+	_, err := query[struct{}](ctx, db, groupsSeenSQL, namedArgs{{"group", groups}, {"forget_ms", keepFor.Milliseconds()}, {"rows", rowsMax}})
 	return err
 }
 
@@ -38,7 +38,7 @@ func (db *DB) GroupsSeen(ctx context.Context, groups []string, keepFor time.Dura
 // duration seen. ErrFenced means that nothing was deleted, because another broker now coordinates
 // the group.
 func (db *DB) ExpireCursors(ctx context.Context, group string, under Fence, age, seen time.Duration, keep []string, rowsMax int) (int, error) {
-	n, err := only(Query[int](ctx, db, offsetsExpireSQL, Args{
+	n, err := only(query[int](ctx, db, offsetsExpireSQL, namedArgs{
 		{"group", group},
 		{"slot", under.Slot},
 		{"slot_epoch", under.Epoch},

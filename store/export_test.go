@@ -113,6 +113,14 @@ func FastAppendArgs(segs []Segment, one bool) []any {
 // SegmentArgs returns the arguments that describe segments, followed by more.
 var SegmentArgs = segmentArgs
 
+// Args has the arguments of a statement.
+type Args = namedArgs
+
+// Query runs a statement.
+func Query[Row any](ctx context.Context, db *DB, s *sqlStatement, args Args) ([]Row, error) {
+	return query[Row](ctx, db, s, args)
+}
+
 // StatementNames lists the statements of query/.
 func StatementNames() []string { return slices.Sorted(maps.Keys(sqlTexts)) }
 
@@ -120,7 +128,7 @@ func StatementNames() []string { return slices.Sorted(maps.Keys(sqlTexts)) }
 func StatementText(name string) string { return findText(name).text }
 
 // Bind orders the arguments of a statement.
-func Bind(name string, args Args) []any { return connStatement(name).bind(args) }
+func Bind(name string, args namedArgs) []any { return connStatement(name).bind(args) }
 
 // The kinds of statements.
 const (
@@ -135,7 +143,7 @@ const (
 type Kind = kind
 
 // StatementOf declares a statement of a test.
-func StatementOf(k kind, text string) *Statement {
+func StatementOf(k kind, text string) *sqlStatement {
 	return newStatement(numberParams("test", text), k, poolAdmin, "test a query")
 }
 
@@ -193,7 +201,7 @@ func (db *DB) RaiseFeatureLevel(ctx context.Context, level FeatureLevel) (bool, 
 		return false, nil
 	}
 	raise := StatementOf(kindWrite, functionSet.Resolve("SELECT WHERE feature_level_use(@level, 60000)"))
-	_, err := Query[struct{}](ctx, db, raise, Args{{"level", level}})
+	_, err := query[struct{}](ctx, db, raise, namedArgs{{"level", level}})
 	if err != nil && !errors.Is(err, ErrOlderBroker) {
 		return false, err
 	}

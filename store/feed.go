@@ -62,7 +62,7 @@ func (db *DB) ReadFeed(ctx context.Context, queues []int64, from []FeedPosition,
 		}
 		return none, nil
 	}
-	_, epoch, err := queryWithEpoch(ctx, db, feedReadSQL, Args{{"queues", queues}, {"snapshots", snapshots}, {"limit", limit}}, scan)
+	_, epoch, err := queryWithEpoch(ctx, db, feedReadSQL, namedArgs{{"queues", queues}, {"snapshots", snapshots}, {"limit", limit}}, scan)
 	if err != nil {
 		return nil, err
 	}
@@ -99,10 +99,23 @@ type ChangedPartition struct {
 // ChangedPartitions returns up to limit partitions of a queue that were written to at or after
 // since, in order of number and starting at from. A nil since matches all partitions.
 func (db *DB) ChangedPartitions(ctx context.Context, queue int64, since *time.Time, from, limit int) ([]ChangedPartition, error) {
-	return queryRows(ctx, db, partitionChangesSQL, Args{
+	return queryRows(ctx, db, partitionChangesSQL, namedArgs{
 		{"queue", queue}, {"since", since}, {"from", from}, {"limit", limit},
 	}, func(row pgx.CollectableRow) (p ChangedPartition, err error) {
 		err = row.Scan(&p.ID, &p.Number, &p.Name, &p.LogStart, &p.LastOffset, &p.LastWriteAt)
 		return p, err
 	})
+}
+
+// NewestWrites has the numbers of partitions, and the offsets at which their newest writes start and end.
+type NewestWrites struct {
+	Position, Starts, Ends []int64
+	Numbers                []int
+	More                   bool // a limit may have left partitions out
+}
+
+// NewestWrites returns up to limit partitions of a queue that were written last. It reads at most entries of the feed's entries,
+// and with a position only those after it.
+func (db *DB) NewestWrites(ctx context.Context, queue int64, position []int64, entries, limit int) (NewestWrites, error) {
+	return only(query[NewestWrites](ctx, db, feedNewestSQL, namedArgs{{"queue", queue}, {"position", position}, {"entries", entries}, {"limit", limit}}))
 }

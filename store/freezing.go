@@ -45,7 +45,7 @@ func readFreezing(ctx context.Context, conn *pgx.Conn) (f Freezing, err error) {
 	if err := conn.QueryRow(ctx, unfrozenSQL.text).Scan(&f); err != nil && !isDenied(err) {
 		return f, fmt.Errorf("find the oldest unfrozen table: %w", err)
 	}
-	for _, sql := range []*Statement{holdersPreparedSQL, holdersSessionsSQL, holdersSlotsSQL, holdersStandbysSQL} {
+	for _, sql := range []*sqlStatement{holdersPreparedSQL, holdersSessionsSQL, holdersSlotsSQL, holdersStandbysSQL} {
 		rows, _ := conn.Query(ctx, sql.text) // CollectRows returns the error
 		holders, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Holder])
 		if err != nil && !isDenied(err) {

@@ -37,7 +37,7 @@ func installFunctions(ctx context.Context, conn *pgx.Conn, cfg Config, functions
 		if err := recordFiles(ctx, conn, functions); err != nil {
 			return err
 		}
-		if _, err := tx.Exec(ctx, functionsKeepSQL.text, functionsKeepSQL.bind(Args{
+		if _, err := tx.Exec(ctx, functionsKeepSQL.text, functionsKeepSQL.bind(namedArgs{
 			{"names", fileNames(functions)}, {"version", known}, {"level", cfg.supportedLevel()},
 		})...); err != nil {
 			return fmt.Errorf("record the versions of the functions: %w", err)
@@ -59,7 +59,7 @@ func dropObsoleteFunctions(ctx context.Context, conn *pgx.Conn, cfg Config) erro
 	for _, name := range obsolete {
 		var drop pgx.Batch
 		drop.Queue("DROP FUNCTION IF EXISTS " + quote(name))
-		drop.Queue(fileDeleteSQL.text, fileDeleteSQL.bind(Args{{"name", name}})...)
+		drop.Queue(fileDeleteSQL.text, fileDeleteSQL.bind(namedArgs{{"name", name}})...)
 		if err := conn.SendBatch(ctx, &drop).Close(); err != nil {
 			failures = append(failures, err)
 		}
@@ -83,7 +83,7 @@ func checkFunctions(ctx context.Context, q querier, schema string) error {
 
 // missingFunctions returns the names that the schema lacks, sorted.
 func missingFunctions(ctx context.Context, q querier, names []string) ([]string, error) {
-	rows, err := q.Query(ctx, functionsMissingSQL.text, functionsMissingSQL.bind(Args{{"names", names}})...)
+	rows, err := q.Query(ctx, functionsMissingSQL.text, functionsMissingSQL.bind(namedArgs{{"names", names}})...)
 	if err == nil {
 		names, err = pgx.CollectRows(rows, pgx.RowTo[string])
 	}

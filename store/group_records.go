@@ -39,7 +39,7 @@ func (db *DB) ReadGroupRecords(ctx context.Context, owner uuid.UUID, fences []Fe
 	for i, f := range fences {
 		slots[i], epochs[i] = int32(f.Slot), f.Epoch
 	}
-	return queryRows(ctx, db, groupRecordsReadSQL, Args{
+	return queryRows(ctx, db, groupRecordsReadSQL, namedArgs{
 		{"owner", owner}, {"slots", slots}, {"epochs", epochs},
 	}, func(row pgx.CollectableRow) (s SlotRecords, err error) {
 		var groups, values [][]byte
@@ -63,7 +63,7 @@ func (db *DB) WriteGroupRecords(ctx context.Context, owner uuid.UUID, changes Sl
 	for i, r := range changes.Records {
 		groups[i], keys[i], values[i] = []byte(r.Group), r.Key, r.Value
 	}
-	version, err := only(Query[int64](ctx, db, groupRecordsWriteSQL, Args{
+	version, err := only(query[int64](ctx, db, groupRecordsWriteSQL, namedArgs{
 		{"owner", owner},
 		{"slot", f.Slot},
 		{"slot_epoch", f.Epoch},
@@ -102,34 +102,46 @@ var ErrHasMembers = errors.New("the group has members")
 // GroupMembers returns the number of a Kafka consumer group's stored members.
 func (db *DB) GroupMembers(ctx context.Context, g *KafkaGroup) (int, error) {
 	slot, id := g.params()
-	return only(Query[int](ctx, db, groupMembersSQL, Args{{"slot", slot}, {"id", id}}))
+	return only(query[int](ctx, db, groupMembersSQL, namedArgs{{"slot", slot}, {"id", id}}))
 }
 
 // GroupConfigs returns the configs that are set on a group, by name.
 func (db *DB) GroupConfigs(ctx context.Context, group string) (map[string]string, error) {
-	return only(Query[map[string]string](ctx, db, groupConfigsSQL, Args{{"group", group}}))
+	return only(query[map[string]string](ctx, db, groupConfigsSQL, namedArgs{{"group", group}}))
 }
 
 // ConfiguredGroups returns the sorted names of the groups that have configs.
 func (db *DB) ConfiguredGroups(ctx context.Context) ([]string, error) {
-	return Query[string](ctx, db, groupConfigsListSQL, nil)
+	return query[string](ctx, db, groupConfigsListSQL, nil)
 }
 
 // AlterGroupConfigs removes configs of a group, then sets others, and raises the catalog
 // version. Retries with the same call id take effect once. A change of queen.order fails with
 // ErrGroupType if the group has unfinished records.
 func (db *DB) AlterGroupConfigs(ctx context.Context, call uuid.UUID, group string, set map[string]string, remove []string) error {
-	_, err := Query[struct{}](ctx, db, groupConfigsAlterSQL, Args{{"call", call}, {"group", group}, {"set", set}, {"delete", remove}})
+	_, err := query[struct{}](ctx, db, groupConfigsAlterSQL, namedArgs{{"call", call}, {"group", group}, {"set", set}, {"delete", remove}})
 	return err
 }
 
 // GroupConfigBounds returns the cluster-wide bounds of group configs that are set, by name.
 func (db *DB) GroupConfigBounds(ctx context.Context) (map[string]string, error) {
-	return only(Query[map[string]string](ctx, db, groupConfigBoundsSQL, nil))
+	return only(query[map[string]string](ctx, db, groupConfigBoundsSQL, nil))
 }
 
 // AlterGroupConfigBounds is AlterGroupConfigs for the cluster-wide bounds.
 func (db *DB) AlterGroupConfigBounds(ctx context.Context, call uuid.UUID, set map[string]string, remove []string) error {
-	_, err := Query[struct{}](ctx, db, groupConfigBoundsAlterSQL, Args{{"call", call}, {"set", set}, {"delete", remove}})
+	_, err := query[struct{}](ctx, db, groupConfigBoundsAlterSQL, namedArgs{{"call", call}, {"set", set}, {"delete", remove}})
 	return err
+}
+
+// StoredGroup has the keys and values of a group's records.
+type StoredGroup struct {
+	GroupID []byte
+	Keys    []int64
+	Vals    [][]byte
+}
+
+// AllGroupRecords returns the records of each stored group, whichever broker coordinates it.
+func (db *DB) AllGroupRecords(ctx context.Context) ([]StoredGroup, error) {
+	return query[StoredGroup](ctx, db, offsetsTopicGroupsSQL, nil)
 }

@@ -6,7 +6,6 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"time"
 )
 
 // Health describes the PostgreSQL server.
@@ -54,23 +53,23 @@ type ReplicationSlot struct {
 
 // Health reads the state of the server.
 func (db *DB) Health(ctx context.Context) (Health, error) {
-	h, err := readHealth(func(sql *Statement, args Args) ([]byte, error) {
-		return only(Query[[]byte](ctx, db, sql, args))
+	h, err := readHealth(func(sql *sqlStatement, args namedArgs) ([]byte, error) {
+		return only(query[[]byte](ctx, db, sql, args))
 	})
 	if err == nil {
-		h.Storage, err = only(Query[*StorageUse](ctx, db, storageUseSQL, nil))
+		h.Storage, err = only(query[*StorageUse](ctx, db, storageUseSQL, nil))
 	}
 	return h, err
 }
 
 // readHealth merges the JSON results of the health queries.
-func readHealth(read func(sql *Statement, args Args) ([]byte, error)) (Health, error) {
+func readHealth(read func(sql *sqlStatement, args namedArgs) ([]byte, error)) (Health, error) {
 	var h struct {
 		Health
 		LSN *string
 	}
 	var err error
-	add := func(source string, sql *Statement, args Args) {
+	add := func(source string, sql *sqlStatement, args namedArgs) {
 		if err != nil {
 			return
 		}
@@ -85,11 +84,11 @@ func readHealth(read func(sql *Statement, args Args) ([]byte, error)) (Health, e
 	add("", healthSQL, nil)
 	add(SourceSize, healthSizeSQL, nil)
 	add(SourceSessions, healthSessionsSQL, nil)
-	add(SourcePrepared, healthPreparedSQL, Args{{"seconds", h.OldestTransactionSeconds}})
+	add(SourcePrepared, healthPreparedSQL, namedArgs{{"seconds", h.OldestTransactionSeconds}})
 	add(SourceDatabases, healthIDAgeSQL, nil)
 	add(SourceWAL, healthWALSQL, nil)
-	add(SourceStandbys, healthStandbysSQL, Args{{"lsn", h.LSN}})
-	add(SourceSlots, healthSlotsSQL, Args{{"lsn", h.LSN}})
+	add(SourceStandbys, healthStandbysSQL, namedArgs{{"lsn", h.LSN}})
+	add(SourceSlots, healthSlotsSQL, namedArgs{{"lsn", h.LSN}})
 	return h.Health, err
 }
 
@@ -117,23 +116,4 @@ func (h Health) MissingStandbys() int {
 		}
 	}
 	return max(missing, 0)
-}
-
-// StorageUse is a measurement of Queen's tables against the cluster's storage limit.
-type StorageUse struct {
-	MaxBytes   int64          `json:"maxBytes"`
-	UsedBytes  int64          `json:"usedBytes"` // without the space that PostgreSQL can reuse; timers and outbox rows count twice
-	FileBytes  int64          `json:"fileBytes"` // on the disk
-	FreeBytes  int64          `json:"freeBytes"`
-	Refusing   bool           `json:"refusing"` // new data is refused, at least for the largest queues
-	Full       bool           `json:"full"`     // all new data is refused
-	Largest    []QueueStorage `json:"largest"`  // up to ten, largest first
-	MeasuredAt time.Time      `json:"measuredAt"`
-}
-
-// QueueStorage is the estimated space of a queue in PostgreSQL.
-type QueueStorage struct {
-	Queue   string `json:"queue"` // empty for the key-value store
-	Bytes   int64  `json:"bytes"`
-	Refused bool   `json:"refused"` // brokers refuse its new data
 }

@@ -27,7 +27,7 @@ func (db *DB) SendHint(ctx context.Context, sender string, queues []int64) error
 			payload = strconv.AppendInt(append(payload, ' '), id, 10)
 		}
 	}
-	_, err := Query[struct{}](ctx, db, hintSendSQL, Args{{"channel", db.hintChannel()}, {"payload", string(payload)}})
+	_, err := query[struct{}](ctx, db, hintSendSQL, namedArgs{{"channel", db.hintChannel()}, {"payload", string(payload)}})
 	return err
 }
 

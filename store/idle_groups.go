@@ -45,7 +45,7 @@ type IdleGroups struct {
 // IdleGroups searches the queues that delete completed messages for groups that have been idle for at least idleAfter.
 // Unless queues is nil, it searches only those.
 func (db *DB) IdleGroups(ctx context.Context, idleAfter time.Duration, queues []string) (IdleGroups, error) {
-	return findIdleGroups(func(scan func(pgx.CollectableRow) error, sql *Statement, args Args) error {
+	return findIdleGroups(func(scan func(pgx.CollectableRow) error, sql *sqlStatement, args namedArgs) error {
 		_, err := queryRows(ctx, db, sql, args, discardRows(scan))
 		return err
 	}, idleAfter, queues, idlePartitionsMax)
@@ -53,7 +53,7 @@ func (db *DB) IdleGroups(ctx context.Context, idleAfter time.Duration, queues []
 
 // readIdleGroups is DB.IdleGroups on a single connection.
 func readIdleGroups(ctx context.Context, conn *pgx.Conn, partitionsMax int) (IdleGroups, error) {
-	return findIdleGroups(func(scan func(pgx.CollectableRow) error, sql *Statement, args Args) error {
+	return findIdleGroups(func(scan func(pgx.CollectableRow) error, sql *sqlStatement, args namedArgs) error {
 		rows, _ := conn.Query(ctx, sql.text, sql.bind(args)...) // CollectRows returns the error
 		_, err := pgx.CollectRows(rows, discardRows(scan))
 		return err
@@ -61,7 +61,7 @@ func readIdleGroups(ctx context.Context, conn *pgx.Conn, partitionsMax int) (Idl
 }
 
 // rowScanner runs a query and calls scan for each row.
-type rowScanner func(scan func(pgx.CollectableRow) error, sql *Statement, args Args) error
+type rowScanner func(scan func(pgx.CollectableRow) error, sql *sqlStatement, args namedArgs) error
 
 func discardRows(scan func(pgx.CollectableRow) error) pgx.RowToFunc[struct{}] {
 	return func(row pgx.CollectableRow) (struct{}, error) { return struct{}{}, scan(row) }
@@ -87,7 +87,7 @@ func findIdleGroups(query rowScanner, idleAfter time.Duration, names []string, p
 		err := row.Scan(&q.id, &q.name, &q.partitions, &q.deleteCompleted, &q.retentionGroups, &q.workerGroups, &found.Unchecked)
 		queues = append(queues, q)
 		return err
-	}, idleQueuesSQL, Args{{"limit", idleQueuesMax}, {"names", names}})
+	}, idleQueuesSQL, namedArgs{{"limit", idleQueuesMax}, {"names", names}})
 	if err != nil {
 		return IdleGroups{}, err
 	}
@@ -113,7 +113,7 @@ func findIdleGroups(query rowScanner, idleAfter time.Duration, names []string, p
 func (q *consumedQueue) hasOldMessages(query rowScanner) (old bool, err error) {
 	scan := func(row pgx.CollectableRow) error { return row.Scan(&old) }
 	for from := 0; from < q.partitions && !old && err == nil; from += idleStep {
-		err = query(scan, idleSegmentsSQL, Args{{"queue", q.id}, {"from", from}, {"below", from + idleStep}, {"age_ms", q.idleAfter.Milliseconds()}})
+		err = query(scan, idleSegmentsSQL, namedArgs{{"queue", q.id}, {"from", from}, {"below", from + idleStep}, {"age_ms", q.idleAfter.Milliseconds()}})
 	}
 	return old, err
 }
@@ -131,7 +131,7 @@ func (q *consumedQueue) awaitedGroups(query rowScanner) (names, kafka []string, 
 			kafka = append(kafka, name)
 		}
 		return err
-	}, idleAwaitedSQL, Args{{"queue", q.id}})
+	}, idleAwaitedSQL, namedArgs{{"queue", q.id}})
 	return names, kafka, err
 }
 
@@ -170,7 +170,7 @@ func (q *consumedQueue) idleGroups(query rowScanner) (idle []IdleGroup, _ error)
 		return nil
 	}
 	for from := 0; from < q.partitions; from += idleStep {
-		if err := query(add, idleGroupsSQL, Args{{"queue", q.id}, {"from", from}, {"below", from + idleStep}, {"groups", names}}); err != nil {
+		if err := query(add, idleGroupsSQL, namedArgs{{"queue", q.id}, {"from", from}, {"below", from + idleStep}, {"groups", names}}); err != nil {
 			return nil, err
 		}
 	}
@@ -213,4 +213,9 @@ type WorkerWarning struct {
 	// "late" if the queue keeps jobs because Groups, its workers, started after them.
 	Reason string
 	Groups []string // an empty name is the default group
+}
+
+// WorkerWarnings returns the warnings about the workers of a job queue, or for 0 those of all.
+func (db *DB) WorkerWarnings(ctx context.Context, queue int64) ([]WorkerWarning, error) {
+	return query[WorkerWarning](ctx, db, workerWarningsSQL, namedArgs{{"queue", queue}})
 }

@@ -87,7 +87,7 @@ func (db *DB) observe(ctx context.Context, conn *pgx.Conn) (Incarnation, error) 
 	db.mu.Lock()
 	floor := db.floor
 	db.mu.Unlock()
-	err := conn.QueryRow(ctx, epochObserveSQL.text, epochObserveSQL.bind(Args{{"floor", floor}})...).
+	err := conn.QueryRow(ctx, epochObserveSQL.text, epochObserveSQL.bind(namedArgs{{"floor", floor}})...).
 		Scan(&inc.ClusterID, &inc.SystemID, &inc.Timeline, &inc.Epoch)
 	if err != nil {
 		var pe *pgconn.PgError
@@ -123,7 +123,7 @@ func checkServer(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 	var version int
 	var fsync, fullPageWrites, encoding string
 	var words []string
-	if err := conn.QueryRow(ctx, serverCheckSQL.text, serverCheckSQL.bind(Args{{"settings", verifiedSettings}})...).Scan(&version, &fsync, &fullPageWrites, &encoding, &words, nil, nil); err != nil {
+	if err := conn.QueryRow(ctx, serverCheckSQL.text, serverCheckSQL.bind(namedArgs{{"settings", verifiedSettings}})...).Scan(&version, &fsync, &fullPageWrites, &encoding, &words, nil, nil); err != nil {
 		return fmt.Errorf("check server: %w", err)
 	}
 	if version < serverVersionMin {

@@ -13,7 +13,7 @@ func (db *DB) Sizes(ctx context.Context, partitions []int64) ([]int64, error) {
 		i    int
 		size int64
 	}
-	rows, err := queryRows(ctx, db, sizeListSQL, Args{{"partitions", partitions}}, func(row pgx.CollectableRow) (s sized, err error) {
+	rows, err := queryRows(ctx, db, sizeListSQL, namedArgs{{"partitions", partitions}}, func(row pgx.CollectableRow) (s sized, err error) {
 		err = row.Scan(&s.i, &s.size)
 		return s, err
 	})
@@ -37,7 +37,7 @@ type ProducerRow struct {
 // Producers lists up to max idempotent producers that wrote to a partition within the given number
 // of seconds, ordered by id.
 func (db *DB) Producers(ctx context.Context, partition int64, seconds, max int) ([]ProducerRow, error) {
-	return queryRows(ctx, db, producerListSQL, Args{
+	return queryRows(ctx, db, producerListSQL, namedArgs{
 		{"partition", partition}, {"seconds", seconds}, {"limit", max},
 	}, func(row pgx.CollectableRow) (r ProducerRow, err error) {
 		err = row.Scan(&r.ID, &r.Epoch, &r.LastSequence, &r.UpdatedAt, &r.TxnOpen, &r.TxnStartOffset)
@@ -60,7 +60,7 @@ type SpanUsage struct {
 // Usage returns the totals of each span, in order.
 func (db *DB) Usage(ctx context.Context, spans []Span) ([]SpanUsage, error) {
 	queues, from, to := spanArrays(spans)
-	rows, err := queryRows(ctx, db, spanUsageSQL, Args{{"queues", queues}, {"from", from}, {"to", to}}, func(row pgx.CollectableRow) (u SpanUsage, err error) {
+	rows, err := queryRows(ctx, db, spanUsageSQL, namedArgs{{"queues", queues}, {"from", from}, {"to", to}}, func(row pgx.CollectableRow) (u SpanUsage, err error) {
 		err = row.Scan(&u.partitions, &u.Appended, &u.AppendedBytes, &u.Deleted, &u.DeadLetters, &u.OffsetSums)
 		return u, err
 	})

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"queenmq/compat/testkit/poll"
-	"queenmq/store"
 	"queenmq/store/storetest"
 )
 
@@ -21,7 +20,7 @@ func TestOnlyANewKafkaSubscriptionWaitsForTheStandby(t *testing.T) {
 	exec(t, pool, `UPDATE queues SET auto_created = true; SELECT partitions_ensure('orders', '{order-1}')`)
 	subscribe := func(ctx context.Context, group, queue string) error {
 		ids := query[[]int64](t, pool, `SELECT array_agg(id) FROM queues WHERE name = $1`, queue)
-		_, err := store.Query[struct{}](ctx, db, store.KafkaSubscribeSQL, store.Args{{"group", group}, {"queues", ids}})
+		err := db.SubscribeKafkaGroup(ctx, group, ids)
 		return err
 	}
 	if err := subscribe(t.Context(), "known", "orders"); err != nil {

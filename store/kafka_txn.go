@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -41,13 +42,13 @@ type TxnRef struct {
 // CreateTxnID creates a transactional id for a new producer id, at epoch 0. It returns
 // false if another producer has the id. It is idempotent.
 func (db *DB) CreateTxnID(ctx context.Context, id string, producer int64, timeout time.Duration) (bool, error) {
-	return only(Query[bool](ctx, db, txnCreateSQL, Args{{"id", []byte(id)}, {"producer", producer}, {"timeout_ms", timeout.Milliseconds()}}))
+	return only(query[bool](ctx, db, txnCreateSQL, namedArgs{{"id", []byte(id)}, {"producer", producer}, {"timeout_ms", timeout.Milliseconds()}}))
 }
 
 // AddToTxn adds partitions, and a group unless it is empty, to a transaction. It begins
 // the transaction if necessary, and is idempotent.
 func (db *DB) AddToTxn(ctx context.Context, t TxnRef, partitions []int64, group string) (TxnStatus, error) {
-	return only(Query[TxnStatus](ctx, db, txnAddSQL, Args{
+	return only(query[TxnStatus](ctx, db, txnAddSQL, namedArgs{
 		{"id", []byte(t.ID)},
 		{"producer", t.Producer.ID},
 		{"epoch", t.Producer.Epoch},
@@ -62,7 +63,7 @@ func (db *DB) AddToTxn(ctx context.Context, t TxnRef, partitions []int64, group 
 // AddToTxnBeforeAppend is AddToTxn without the wait for a WAL flush. The Append that follows
 // makes it durable, or reports PartNotAdded if a crash lost it.
 func (db *DB) AddToTxnBeforeAppend(ctx context.Context, t TxnRef, partitions []int64) (TxnStatus, error) {
-	return only(Query[TxnStatus](ctx, db, txnAddBeforeAppendSQL, Args{
+	return only(query[TxnStatus](ctx, db, txnAddBeforeAppendSQL, namedArgs{
 		{"id", []byte(t.ID)},
 		{"producer", t.Producer.ID},
 		{"epoch", t.Producer.Epoch},
@@ -77,7 +78,7 @@ func (db *DB) AddToTxnBeforeAppend(ctx context.Context, t TxnRef, partitions []i
 // AddTxnOffsets stores offsets that take effect if the transaction commits. It is idempotent.
 func (db *DB) AddTxnOffsets(ctx context.Context, t TxnRef, group string, under Fence, cursors []CursorRow) (TxnStatus, error) {
 	parts, offsets, epochs, metadata := cursorColumns(cursors)
-	return only(Query[TxnStatus](ctx, db, txnOffsetsSQL, Args{
+	return only(query[TxnStatus](ctx, db, txnOffsetsSQL, namedArgs{
 		{"id", []byte(t.ID)},
 		{"producer", t.Producer.ID},
 		{"epoch", t.Producer.Epoch},
@@ -177,6 +178,19 @@ func (result *txnEndedJSON) decode(epoch int32) TxnEnded {
 // have no open transaction and were unused for idle. It returns the id to continue after,
 // or "" at the end.
 func (db *DB) ExpireTxnIDs(ctx context.Context, after string, rowsMax int, idle time.Duration) (string, error) {
-	last, err := only(Query[[]byte](ctx, db, txnExpireSQL, Args{{"after", []byte(after)}, {"limit", rowsMax}, {"idle_ms", idle.Milliseconds()}}))
+	last, err := only(query[[]byte](ctx, db, txnExpireSQL, namedArgs{{"after", []byte(after)}, {"limit", rowsMax}, {"idle_ms", idle.Milliseconds()}}))
 	return string(last), err
+}
+
+// DropHeldIDs lets a producer's open transaction go on without the ids that it waits for in a partition, and keeps it from committing.
+// That needs lost, or an earlier such call of the transaction. It reports whether it has done so.
+func (db *DB) DropHeldIDs(ctx context.Context, queue, partition, producer int64, lost bool) (bool, error) {
+	rows, err := query[bool](ctx, db, txnDropHeldSQL, namedArgs{{"queue", queue}, {"partition", partition}, {"producer", producer}, {"lost", lost}})
+	return len(rows) > 0, err
+}
+
+// LostDeadlock reports whether the open transaction of an id has lost a deadlock. With lost, it records that until the transaction ends.
+func (db *DB) LostDeadlock(ctx context.Context, id string, lost bool) (bool, error) {
+	rows, err := query[bool](ctx, db, txnLostDeadlockSQL, namedArgs{{"id", []byte(id)}, {"lost", lost}})
+	return slices.Contains(rows, true), err
 }

@@ -66,23 +66,23 @@ func scanTxn(row pgx.CollectableRow) (t TxnRow, err error) {
 
 // FindTxn returns a transactional id, or ErrNotFound.
 func (db *DB) FindTxn(ctx context.Context, id string) (TxnRow, error) {
-	return only(queryRows(ctx, db, txnFindSQL, Args{{"id", []byte(id)}}, scanTxn))
+	return only(queryRows(ctx, db, txnFindSQL, namedArgs{{"id", []byte(id)}}, scanTxn))
 }
 
 // TxnSerial returns the serial of an id's open transaction, or else of its next one.
 func (db *DB) TxnSerial(ctx context.Context, id string) (int64, error) {
-	return only(Query[int64](ctx, db, txnSerialSQL, Args{{"id", []byte(id)}}))
+	return only(query[int64](ctx, db, txnSerialSQL, namedArgs{{"id", []byte(id)}}))
 }
 
 // ListTxns returns up to rowsMax transactional ids above after, in order.
 func (db *DB) ListTxns(ctx context.Context, after string, rowsMax int) ([]TxnRow, error) {
-	return queryRows(ctx, db, txnListSQL, Args{{"after", []byte(after)}, {"limit", rowsMax}}, scanTxn)
+	return queryRows(ctx, db, txnListSQL, namedArgs{{"after", []byte(after)}, {"limit", rowsMax}}, scanTxn)
 }
 
 // OpenTxnOf returns the transactional id under which a producer has an open transaction,
 // or ErrNotFound.
 func (db *DB) OpenTxnOf(ctx context.Context, producer int64) (TxnRow, error) {
-	id, err := only(Query[[]byte](ctx, db, txnOfProducerSQL, Args{{"producer", producer}}))
+	id, err := only(query[[]byte](ctx, db, txnOfProducerSQL, namedArgs{{"producer", producer}}))
 	if err != nil {
 		return TxnRow{}, err
 	}
@@ -98,10 +98,10 @@ type OpenTxns struct {
 
 // OpenTxns returns the summary, with up to overdueMax ids.
 func (db *DB) OpenTxns(ctx context.Context, overdueMax int) (OpenTxns, error) {
-	return only(queryRows(ctx, db, txnOpenSQL, Args{{"overdue_max", overdueMax}}, pgx.RowToStructByPos[OpenTxns]))
+	return only(queryRows(ctx, db, txnOpenSQL, namedArgs{{"overdue_max", overdueMax}}, pgx.RowToStructByPos[OpenTxns]))
 }
 
 // PendingOffsets returns the partitions in which an open transaction holds an offset of a group.
 func (db *DB) PendingOffsets(ctx context.Context, group string) ([]TxnPartition, error) {
-	return queryRows(ctx, db, txnPendingSQL, Args{{"group", group}}, pgx.RowToStructByPos[TxnPartition])
+	return queryRows(ctx, db, txnPendingSQL, namedArgs{{"group", group}}, pgx.RowToStructByPos[TxnPartition])
 }

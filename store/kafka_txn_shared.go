@@ -27,7 +27,7 @@ func (db *DB) AddToTxnsBeforeAppend(ctx context.Context, additions []TxnAddition
 		partitionsAt[i+1] = int32(len(partitions))
 	}
 	statuses := make([]TxnStatus, n)
-	_, err := queryRows(ctx, db, txnsAddSQL, Args{
+	_, err := queryRows(ctx, db, txnsAddSQL, namedArgs{
 		{"ids", ids},
 		{"producers", producers},
 		{"epochs", epochs},
@@ -61,7 +61,7 @@ func (db *DB) EndTxns(ctx context.Context, ends []TxnEnd) ([]TxnEnded, error) {
 }
 
 // endTxns runs the statement txn_end or txn_ends.
-func (db *DB) endTxns(ctx context.Context, s *Statement, ends []TxnEnd) ([]TxnEnded, error) {
+func (db *DB) endTxns(ctx context.Context, s *sqlStatement, ends []TxnEnd) ([]TxnEnded, error) {
 	conn, err := db.acquire(ctx, s)
 	if err != nil {
 		return nil, err
@@ -82,8 +82,8 @@ func (db *DB) endTxns(ctx context.Context, s *Statement, ends []TxnEnd) ([]TxnEn
 	return out, nil
 }
 
-func txnEndArgs(ends []TxnEnd, epoch int32) Args {
-	return Args{
+func txnEndArgs(ends []TxnEnd, epoch int32) namedArgs {
+	return namedArgs{
 		{"call", pgbinary.UUIDArray(column(ends, func(e *TxnEnd) [16]byte { return e.Call }))},
 		{"id", column(ends, func(e *TxnEnd) []byte { return []byte(e.Was.ID) })},
 		{"producer", column(ends, func(e *TxnEnd) int64 { return e.Was.Producer.ID })},

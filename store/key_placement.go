@@ -1,5 +1,7 @@
 package store
 
+import "context"
+
 // KeyPlacement records how the writers of a topic choose the partition of a key. It is zero until the first keyed write.
 type KeyPlacement struct {
 	Hashes []string   `json:"hashes,omitempty"` // those that fit the topic's keys
@@ -20,4 +22,22 @@ type StrayKeys struct {
 type KeyDisagreement struct {
 	Queue     string
 	Placement KeyPlacement
+}
+
+// SetKeyPlacement stores a topic's placement if the topic still has the given catalog version, and reports whether it has.
+func (db *DB) SetKeyPlacement(ctx context.Context, queue, version int64, placement KeyPlacement) (bool, error) {
+	return only(query[bool](ctx, db, keyPlacementSetSQL, namedArgs{{"queue", queue}, {"version", version}, {"placement", placement}}))
+}
+
+// KeyDependents says which features of a queue need each key to stay in one partition.
+type KeyDependents struct{ Order, Deduplication, Compaction bool }
+
+// KeyDependents returns the features of a queue that depend on the key, or ErrNotFound.
+func (db *DB) KeyDependents(ctx context.Context, queue int64) (KeyDependents, error) {
+	return only(query[KeyDependents](ctx, db, keyDependentsSQL, namedArgs{{"queue", queue}}))
+}
+
+// KeyDisagreements returns the disagreement of a topic's writers, or for 0 those of the first topics.
+func (db *DB) KeyDisagreements(ctx context.Context, queue int64) ([]KeyDisagreement, error) {
+	return query[KeyDisagreement](ctx, db, keyDisagreementsSQL, namedArgs{{"queue", queue}})
 }

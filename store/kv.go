@@ -56,7 +56,7 @@ func (db *DB) KV(ctx context.Context, call uuid.UUID, repeat bool, ops []KVOp) (
 	if err != nil {
 		return a, fmt.Errorf("apply KV operations: %w", err)
 	}
-	response, err := only(Query[[]byte](ctx, db, kvCallSQL, Args{{"call", call}, {"repeat", repeat}, {"ops", text}, {"deadline", deadlineOf(ctx, text)}}))
+	response, err := only(query[[]byte](ctx, db, kvCallSQL, namedArgs{{"call", call}, {"repeat", repeat}, {"ops", text}, {"deadline", deadlineOf(ctx, text)}}))
 	if err != nil {
 		return a, err
 	}
@@ -113,7 +113,7 @@ func (db *DB) KVRead(ctx context.Context, keys []KVKey, pages []KVPage, bytesMax
 	defer conn.Release()
 	ctx, cancel := db.withResponseTimeout(ctx)
 	defer cancel()
-	res, err := conn.Query(ctx, kvReadSQL.text, kvReadSQL.bind(Args{
+	res, err := conn.Query(ctx, kvReadSQL.text, kvReadSQL.bind(namedArgs{
 		{"ns", ns},
 		{"key", key},
 		{"page_ns", pns},
@@ -151,5 +151,5 @@ func (db *DB) KVRead(ctx context.Context, keys []KVKey, pages []KVPage, bytesMax
 // PurgeKV deletes up to rowsMax keys that expired later than after, oldest first. It returns the
 // number deleted, and the value of after for the next step.
 func (db *DB) PurgeKV(ctx context.Context, after time.Time, rowsMax int) (deleted int, upto time.Time, err error) {
-	return db.purgeAfter(ctx, kvPurgeSQL, Args{{"after", after}, {"rows", rowsMax}})
+	return db.purgeAfter(ctx, kvPurgeSQL, namedArgs{{"after", after}, {"rows", rowsMax}})
 }

@@ -55,7 +55,7 @@ type LagRow struct {
 func (db *DB) Lag(ctx context.Context, spans []Span, groups []SpanGroup, waiting bool) ([]LagRow, error) {
 	queues, from, to := spanArrays(spans)
 	numbers, names := groupArrays(groups)
-	return queryRows(ctx, db, groupLagSQL, Args{
+	return queryRows(ctx, db, groupLagSQL, namedArgs{
 		{"queues", queues}, {"from", from}, {"to", to}, {"spans", numbers}, {"groups", names}, {"waiting", waiting},
 	}, scanLag)
 }
@@ -67,7 +67,7 @@ func (db *DB) Lag(ctx context.Context, spans []Span, groups []SpanGroup, waiting
 func (db *DB) Lagging(ctx context.Context, spans []Span, groups []SpanGroup, before *time.Time, limit int, onlyNamed bool) ([]LagRow, error) {
 	queues, from, to := spanArrays(spans)
 	numbers, names := groupArrays(groups)
-	return queryRows(ctx, db, groupLaggingSQL, Args{
+	return queryRows(ctx, db, groupLaggingSQL, namedArgs{
 		{"queues", queues}, {"from", from}, {"to", to}, {"spans", numbers}, {"groups", names}, {"before", before}, {"limit", limit}, {"only_named", onlyNamed},
 	}, scanLag)
 }
@@ -110,7 +110,7 @@ func (db *DB) Depth(ctx context.Context, span Span, groups []string) ([]DepthRow
 	if groups == nil {
 		groups = []string{}
 	}
-	return queryRows(ctx, db, groupDepthSQL, Args{
+	return queryRows(ctx, db, groupDepthSQL, namedArgs{
 		{"queue", span.Queue}, {"from", span.From}, {"to", span.To}, {"groups", groups},
 	}, pgx.RowToStructByPos[DepthRow])
 }
@@ -150,11 +150,17 @@ func (db *DB) LagSummaries(ctx context.Context, spans []Span) ([]LagSummary, err
 		return r, err
 	}
 	queues, from, to := spanArrays(spans)
-	return queryRows(ctx, db, groupSummarySQL, Args{{"queues", queues}, {"from", from}, {"to", to}}, scan)
+	return queryRows(ctx, db, groupSummarySQL, namedArgs{{"queues", queues}, {"from", from}, {"to", to}}, scan)
 }
 
 // GroupQueues returns the sorted names of the queues in which a group has a cursor or a
 // subscription.
 func (db *DB) GroupQueues(ctx context.Context, group string) ([]string, error) {
-	return Query[string](ctx, db, groupQueuesSQL, Args{{"group", group}})
+	return query[string](ctx, db, groupQueuesSQL, namedArgs{{"group", group}})
+}
+
+// HasBacklog reports whether a group has yet to finish a message that was stored before a time. For a queue without groups,
+// it reports whether the queue has any message.
+func (db *DB) HasBacklog(ctx context.Context, queue int64, before time.Time) (bool, error) {
+	return only(query[bool](ctx, db, queueBacklogSQL, namedArgs{{"queue", queue}, {"before", before}}))
 }

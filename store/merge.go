@@ -29,7 +29,7 @@ type MergeState struct {
 
 // MergeStates returns the state of each pass in those of the given partitions that exist.
 func (db *DB) MergeStates(ctx context.Context, partitions []int64, passes int) ([]MergeState, error) {
-	return queryRows(ctx, db, mergeDueSQL, Args{{"passes", passes}, {"partitions", partitions}}, pgx.RowToStructByPos[MergeState])
+	return queryRows(ctx, db, mergeDueSQL, namedArgs{{"passes", passes}, {"partitions", partitions}}, pgx.RowToStructByPos[MergeState])
 }
 
 // MergeCandidate describes a segment without its contents.
@@ -43,14 +43,14 @@ type MergeCandidate struct {
 
 // MergeCandidates lists up to limit segments that end in [from, below).
 func (db *DB) MergeCandidates(ctx context.Context, partition, from, below int64, limit int) ([]MergeCandidate, error) {
-	return queryRows(ctx, db, mergeCandidatesSQL, Args{
+	return queryRows(ctx, db, mergeCandidatesSQL, namedArgs{
 		{"partition", partition}, {"from", from}, {"below", below}, {"limit", limit},
 	}, pgx.RowToStructByPos[MergeCandidate])
 }
 
 // SaveMergeProgress stores progress. A pass of a partition may appear only once.
 func (db *DB) SaveMergeProgress(ctx context.Context, progress []MergeProgress) error {
-	_, err := Query[struct{}](ctx, db, mergeProgressSQL, Args{{"progress", progress}})
+	_, err := query[struct{}](ctx, db, mergeProgressSQL, namedArgs{{"progress", progress}})
 	return err
 }
 
@@ -67,7 +67,7 @@ type MergedSegment struct {
 // MergeSegments stores m. It returns false if the segments have changed or may not be
 // merged. A call with an unknown outcome may be repeated or abandoned.
 func (db *DB) MergeSegments(ctx context.Context, m *MergedSegment) (bool, error) {
-	done, err := only(Query[bool](ctx, db, segmentsMergeSQL, Args{
+	done, err := only(query[bool](ctx, db, segmentsMergeSQL, namedArgs{
 		{"partition", m.Partition},
 		{"first", m.FirstEnd},
 		{"last", m.LastEnd},

@@ -67,9 +67,9 @@ func Migrate(ctx context.Context, cfg Config) error {
 	}
 	// Start the first database epoch now. A backup without one would begin at epoch 1
 	// again when restored, and reuse the ids that running brokers hold.
-	_, err = conn.Exec(ctx, featureLevelDeclareSQL.text, featureLevelDeclareSQL.bind(Args{{"level", cfg.supportedLevel()}})...) // after a crash, the epoch updates the table brokers
+	_, err = conn.Exec(ctx, featureLevelDeclareSQL.text, featureLevelDeclareSQL.bind(namedArgs{{"level", cfg.supportedLevel()}})...) // after a crash, the epoch updates the table brokers
 	if err == nil {
-		_, err = conn.Exec(ctx, epochObserveSQL.text, epochObserveSQL.bind(Args{{"floor", 0}})...)
+		_, err = conn.Exec(ctx, epochObserveSQL.text, epochObserveSQL.bind(namedArgs{{"floor", 0}})...)
 	}
 	if err != nil {
 		return fmt.Errorf("migrate: start the database epoch: %w", lostError(err, conn.IsClosed()))
@@ -176,7 +176,7 @@ func checkMigrated(ctx context.Context, conn *pgx.Conn, cfg Config, rights schem
 
 // recordFiles records files as applied and in use now.
 func recordFiles(ctx context.Context, conn *pgx.Conn, files []sqlFile) error {
-	if _, err := conn.Exec(ctx, filesPutSQL.text, filesPutSQL.bind(Args{{"names", fileNames(files)}, {"checksums", column(files, (*sqlFile).checksum)}})...); err != nil {
+	if _, err := conn.Exec(ctx, filesPutSQL.text, filesPutSQL.bind(namedArgs{{"names", fileNames(files)}, {"checksums", column(files, (*sqlFile).checksum)}})...); err != nil {
 		return fmt.Errorf("record the applied files: %w", err)
 	}
 	return nil

@@ -111,7 +111,7 @@ func endMigrationSession(ctx context.Context, conn *pgx.Conn) {
 }
 
 func setLockTimeout(ctx context.Context, conn *pgx.Conn, timeout time.Duration) error {
-	if _, err := conn.Exec(ctx, lockTimeoutSetSQL.text, lockTimeoutSetSQL.bind(Args{{"ms", timeout.Milliseconds()}})...); err != nil {
+	if _, err := conn.Exec(ctx, lockTimeoutSetSQL.text, lockTimeoutSetSQL.bind(namedArgs{{"ms", timeout.Milliseconds()}})...); err != nil {
 		return fmt.Errorf("set lock timeout: %w", err)
 	}
 	return nil

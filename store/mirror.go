@@ -67,7 +67,7 @@ func (db *DB) BeginMirror(ctx context.Context, queueID int64, source MirrorSourc
 	if configs != nil {
 		recorded = configs
 	}
-	return only(Query[MirrorVerdict](ctx, db, mirrorBeginSQL, Args{
+	return only(query[MirrorVerdict](ctx, db, mirrorBeginSQL, namedArgs{
 		{"queue", queueID}, {"cluster", source.ClusterID}, {"topic", source.TopicID}, {"partitions", partitions}, {"configs", recorded},
 	}))
 }
@@ -90,22 +90,22 @@ type Promoted struct {
 
 // PromoteMirror makes a mirrored topic writable. It is idempotent.
 func (db *DB) PromoteMirror(ctx context.Context, queueID int64, p Promotion) (Promoted, error) {
-	return only(queryRows(ctx, db, mirrorPromoteSQL, Args{{"queue", queueID}, {"ends", p.Ends}, {"force", p.Force}}, pgx.RowToStructByPos[Promoted]))
+	return only(queryRows(ctx, db, mirrorPromoteSQL, namedArgs{{"queue", queueID}, {"ends", p.Ends}, {"force", p.Force}}, pgx.RowToStructByPos[Promoted]))
 }
 
 // Mirrors lists the topics that are or were mirrored, by name.
 func (db *DB) Mirrors(ctx context.Context) ([]Mirror, error) {
-	return queryRows(ctx, db, mirrorListSQL, Args{{"first", 0}, {"last", int64(math.MaxInt64)}}, pgx.RowToStructByPos[Mirror])
+	return queryRows(ctx, db, mirrorListSQL, namedArgs{{"first", 0}, {"last", int64(math.MaxInt64)}}, pgx.RowToStructByPos[Mirror])
 }
 
 // Mirror returns the mirror of a queue, or ErrNotFound.
 func (db *DB) Mirror(ctx context.Context, queueID int64) (Mirror, error) {
-	return only(queryRows(ctx, db, mirrorFindSQL, Args{{"first", queueID}, {"last", queueID}}, pgx.RowToStructByPos[Mirror]))
+	return only(queryRows(ctx, db, mirrorFindSQL, namedArgs{{"first", queueID}, {"last", queueID}}, pgx.RowToStructByPos[Mirror]))
 }
 
 // MirrorPartitions returns the copied partitions of a mirror, by number.
 func (db *DB) MirrorPartitions(ctx context.Context, queueID int64) ([]MirrorPartition, error) {
-	return queryRows(ctx, db, mirrorPartitionListSQL, Args{{"queue", queueID}}, pgx.RowToStructByPos[MirrorPartition])
+	return queryRows(ctx, db, mirrorPartitionListSQL, namedArgs{{"queue", queueID}}, pgx.RowToStructByPos[MirrorPartition])
 }
 
 // MirrorReport is the progress of a mirrored topic, as its mirror sees it.
@@ -120,7 +120,7 @@ type MirrorReport struct {
 
 // ReportMirrors stores reports, and ignores those of topics that are not mirrored.
 func (db *DB) ReportMirrors(ctx context.Context, reports []MirrorReport) error {
-	_, err := Query[struct{}](ctx, db, mirrorReportSQL, Args{
+	_, err := query[struct{}](ctx, db, mirrorReportSQL, namedArgs{
 		{"topics", column(reports, func(r *MirrorReport) string { return r.Topic })},
 		{"lags", column(reports, func(r *MirrorReport) int64 { return r.Lag })},
 		{"seconds_left", column(reports, func(r *MirrorReport) *int64 { return r.SecondsLeft })},
@@ -153,7 +153,7 @@ type MirrorGroupCopy struct {
 // With validate, it only reports what it would leave out.
 func (db *DB) CopyMirrorGroup(ctx context.Context, group string, kafka *KafkaGroup, share bool, rows []CursorRow, validate bool) (MirrorGroupCopy, error) {
 	slot, id := kafka.params()
-	return only(queryRows(ctx, db, mirrorOffsetsSQL, Args{
+	return only(queryRows(ctx, db, mirrorOffsetsSQL, namedArgs{
 		{"group", group},
 		{"slot", slot},
 		{"id", id},
@@ -180,7 +180,7 @@ type MirrorTransaction struct {
 
 // PutMirrorTransactions stores transactional ids of the source. It is idempotent.
 func (db *DB) PutMirrorTransactions(ctx context.Context, list []MirrorTransaction) error {
-	_, err := Query[struct{}](ctx, db, mirrorTransactionsPutSQL, Args{
+	_, err := query[struct{}](ctx, db, mirrorTransactionsPutSQL, namedArgs{
 		{"ids", column(list, func(t *MirrorTransaction) []byte { return []byte(t.ID) })},
 		{"producers", column(list, func(t *MirrorTransaction) int64 { return t.ProducerID })},
 		{"epochs", column(list, func(t *MirrorTransaction) int32 { return t.CommittedEpoch })},
@@ -190,12 +190,12 @@ func (db *DB) PutMirrorTransactions(ctx context.Context, list []MirrorTransactio
 
 // MirrorTransaction returns a transactional id of the source with a producer id, or ErrNotFound.
 func (db *DB) MirrorTransaction(ctx context.Context, id string, producer int64) (MirrorTransaction, error) {
-	return only(queryRows(ctx, db, mirrorTransactionFindSQL, Args{{"id", []byte(id)}, {"producer", producer}}, pgx.RowToStructByPos[MirrorTransaction]))
+	return only(queryRows(ctx, db, mirrorTransactionFindSQL, namedArgs{{"id", []byte(id)}, {"producer", producer}}, pgx.RowToStructByPos[MirrorTransaction]))
 }
 
 // ExpireMirrorTransactions deletes up to rowsMax of those that were last copied at least age ago, and
 // returns their number.
 func (db *DB) ExpireMirrorTransactions(ctx context.Context, rowsMax int, age time.Duration) (int, error) {
-	rows, err := Query[struct{}](ctx, db, mirrorTransactionsExpireSQL, Args{{"limit", rowsMax}, {"age_ms", age.Milliseconds()}})
+	rows, err := query[struct{}](ctx, db, mirrorTransactionsExpireSQL, namedArgs{{"limit", rowsMax}, {"age_ms", age.Milliseconds()}})
 	return len(rows), err
 }

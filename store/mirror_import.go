@@ -104,7 +104,7 @@ func importArgs(imports []Import, epoch int32) (args []any, data [][]byte) {
 	if len(ttls) > 0 {
 		ttls = append(ttls, make([]int64, len(hashes)-len(ttls))...)
 	}
-	return mirrorImportSQL.bind(Args{
+	return mirrorImportSQL.bind(namedArgs{
 		{"epoch", epoch},
 		{"partition", column(imports, func(m *Import) int64 { return m.Partition })},
 		{"cluster", column(imports, func(m *Import) string { return m.Source.ClusterID })},

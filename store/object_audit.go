@@ -19,7 +19,7 @@ func (db *DB) UnknownObjects(ctx context.Context, in objects.Store, found func(o
 	var ids []uuid.UUID
 	sizes := map[uuid.UUID]int64{}
 	check := func() error {
-		unknown, err := Query[uuid.UUID](ctx, db, objectsUnknownSQL, Args{{"ids", ids}})
+		unknown, err := query[uuid.UUID](ctx, db, objectsUnknownSQL, namedArgs{{"ids", ids}})
 		for i := 0; err == nil && i < len(unknown); i++ {
 			// The garbage collector may have deleted it since the listing.
 			_, err = in.Size(ctx, unknown[i].String())

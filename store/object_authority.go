@@ -89,7 +89,7 @@ func (db *DB) replaceLineage(ctx context.Context, old lineageRow, next lineage.S
 	if err != nil {
 		return false, err
 	}
-	rows, err := Query[struct{}](ctx, db, objectLineageWriteSQL, Args{
+	rows, err := query[struct{}](ctx, db, objectLineageWriteSQL, namedArgs{
 		{"old", old.text}, {"new", string(text)}, {"owner", old.round.Owner}, {"epoch", old.round.Epoch},
 	})
 	return len(rows) > 0, err
@@ -110,7 +110,7 @@ func (db *DB) RenewObjectAuthority(ctx context.Context, in objects.Store, delete
 			return err
 		}
 		if l.state.Epoch != l.round.Epoch {
-			if _, err := Query[struct{}](ctx, db, objectsLowerPositionsSQL, nil); err != nil {
+			if _, err := query[struct{}](ctx, db, objectsLowerPositionsSQL, nil); err != nil {
 				return err
 			}
 		}
@@ -147,7 +147,7 @@ func (db *DB) VerifyUpgradedStore(ctx context.Context, in objects.Store) error {
 		return err
 	}
 	// Older unknown objects are left from an earlier restore or failover.
-	newest, err := only(Query[uuid.UUID](ctx, db, objectNewestInheritedSQL, nil))
+	newest, err := only(query[uuid.UUID](ctx, db, objectNewestInheritedSQL, nil))
 	if err != nil && !errors.Is(err, ErrNotFound) {
 		return err
 	}
@@ -209,7 +209,7 @@ type ObjectDeletion struct {
 
 // ObjectDeletion returns the state after the last RenewObjectAuthority of any broker.
 func (db *DB) ObjectDeletion(ctx context.Context) (ObjectDeletion, error) {
-	return only(Query[ObjectDeletion](ctx, db, objectsHeldSQL, nil))
+	return only(query[ObjectDeletion](ctx, db, objectsHeldSQL, nil))
 }
 
 // Obstacle describes a cause that may need an operator, and its fix. Both are empty if there is none.

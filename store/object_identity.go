@@ -58,7 +58,7 @@ type ObjectStoreState struct {
 
 // objectStoreState returns the database's record of its object store.
 func (db *DB) objectStoreState(ctx context.Context) (ObjectStoreState, error) {
-	return only(Query[ObjectStoreState](ctx, db, objectStoreReadSQL, Args{{"dead_ms", BrokerDeadAfter.Milliseconds()}}))
+	return only(query[ObjectStoreState](ctx, db, objectStoreReadSQL, namedArgs{{"dead_ms", BrokerDeadAfter.Milliseconds()}}))
 }
 
 // Check compares a store, which may be nil, with the record. It returns ErrWrongStore,
@@ -100,7 +100,7 @@ func (db *DB) AttachObjectStore(ctx context.Context, to objects.Store) error {
 	}
 	marker, err := readMarker(ctx, to)
 	if errors.Is(err, objects.ErrNotFound) {
-		marker, err = only(queryRows(ctx, db, objectStoreProposeSQL, Args{{"location", to.String()}}, func(row pgx.CollectableRow) (StoreIdentity, error) {
+		marker, err = only(queryRows(ctx, db, objectStoreProposeSQL, namedArgs{{"location", to.String()}}, func(row pgx.CollectableRow) (StoreIdentity, error) {
 			id := StoreIdentity{Cluster: state.Cluster}
 			err := row.Scan(&id.Store, &id.Owner)
 			return id, err
@@ -118,7 +118,7 @@ func (db *DB) AttachObjectStore(ctx context.Context, to objects.Store) error {
 	if marker.Cluster != state.Cluster {
 		return fmt.Errorf("%w: %s belongs to cluster %s; give each cluster its own directory or prefix", ErrWrongStore, to, marker.Cluster)
 	}
-	_, err = Query[struct{}](ctx, db, objectStoreConfirmSQL, Args{{"location", to.String()}, {"store", marker.Store}, {"owner", marker.Owner}})
+	_, err = query[struct{}](ctx, db, objectStoreConfirmSQL, namedArgs{{"location", to.String()}, {"store", marker.Store}, {"owner", marker.Owner}})
 	if err == nil {
 		_ = db.beginLineage(ctx, to) // CheckObjectStore reports the cause, and brokers retry
 	}
@@ -135,7 +135,7 @@ func (db *DB) AdoptObjectStore(ctx context.Context, configured objects.Store) er
 	if err != nil {
 		return err
 	}
-	state.Owner, err = only(Query[uuid.UUID](ctx, db, objectStoreAdoptSQL, Args{{"location", configured.String()}}))
+	state.Owner, err = only(query[uuid.UUID](ctx, db, objectStoreAdoptSQL, namedArgs{{"location", configured.String()}}))
 	if err != nil {
 		return err
 	}

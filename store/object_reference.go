@@ -128,7 +128,7 @@ func readReferenced(ctx context.Context, from objects.Store, data []byte) ([]byt
 // ReferencesAfter returns the data of the limit segments after an offset. It is nil for a
 // segment that is not in an object.
 func (db *DB) ReferencesAfter(ctx context.Context, partition, offset int64, limit int) ([][]byte, error) {
-	return Query[[]byte](ctx, db, referencesAfterSQL, Args{{"partition", partition}, {"offset", offset}, {"limit", limit}})
+	return query[[]byte](ctx, db, referencesAfterSQL, namedArgs{{"partition", partition}, {"offset", offset}, {"limit", limit}})
 }
 
 // InObject reports whether the segment's batches are stored in an object.

@@ -26,7 +26,7 @@ func (db *DB) RegisterObjects(ctx context.Context, n int, lease time.Duration) (
 	for i := range ids {
 		ids[i] = uuid.Must(uuid.NewV7())
 	}
-	rows, err := Query[struct{}](ctx, db, objectsRegisterSQL, Args{{"ids", ids}, {"lease", lease}})
+	rows, err := query[struct{}](ctx, db, objectsRegisterSQL, namedArgs{{"ids", ids}, {"lease", lease}})
 	if err == nil && len(rows) != n {
 		err = ErrStoreNotOwned
 	}
@@ -36,7 +36,7 @@ func (db *DB) RegisterObjects(ctx context.Context, n int, lease time.Duration) (
 // ReportLateObject prevents a leak after a write that ended after the object's lease, and
 // may therefore have followed its deletion.
 func (db *DB) ReportLateObject(ctx context.Context, id uuid.UUID, delay time.Duration) error {
-	_, err := Query[struct{}](ctx, db, objectLateSQL, Args{{"id", id}, {"delay", delay}})
+	_, err := query[struct{}](ctx, db, objectLateSQL, namedArgs{{"id", id}, {"delay", delay}})
 	return err
 }
 
@@ -54,38 +54,38 @@ type ObjectRow struct {
 
 // Objects lists up to limit objects with ids above after.
 func (db *DB) Objects(ctx context.Context, after uuid.UUID, limit int) ([]ObjectRow, error) {
-	return queryRows(ctx, db, objectListSQL, Args{{"after", after}, {"limit", limit}}, pgx.RowToStructByPos[ObjectRow])
+	return queryRows(ctx, db, objectListSQL, namedArgs{{"after", after}, {"limit", limit}}, pgx.RowToStructByPos[ObjectRow])
 }
 
 // SetObjectSize records the size of an idle object.
 func (db *DB) SetObjectSize(ctx context.Context, id uuid.UUID, size int64) error {
-	_, err := Query[struct{}](ctx, db, objectMeasureSQL, Args{{"id", id}, {"size", size}})
+	_, err := query[struct{}](ctx, db, objectMeasureSQL, namedArgs{{"id", id}, {"size", size}})
 	return err
 }
 
 // SetObjectWritten records how many bytes were appended to a file that its writer has closed.
 func (db *DB) SetObjectWritten(ctx context.Context, id uuid.UUID, bytes int64) error {
-	_, err := Query[struct{}](ctx, db, objectWrittenSQL, Args{{"id", id}, {"bytes", bytes}})
+	_, err := query[struct{}](ctx, db, objectWrittenSQL, namedArgs{{"id", id}, {"bytes", bytes}})
 	return err
 }
 
 // MarkObjectsDirty records that objects hold bytes that nothing refers to.
 func (db *DB) MarkObjectsDirty(ctx context.Context, ids []uuid.UUID) error {
-	_, err := Query[struct{}](ctx, db, objectsDirtySQL, Args{{"ids", ids}})
+	_, err := query[struct{}](ctx, db, objectsDirtySQL, namedArgs{{"ids", ids}})
 	return err
 }
 
 // CloseObjects schedules the deletion of those idle objects that nothing refers to, and
 // returns their number.
 func (db *DB) CloseObjects(ctx context.Context, ids []uuid.UUID, delay time.Duration) (int, error) {
-	return only(Query[int](ctx, db, objectsCloseSQL, Args{{"ids", ids}, {"delay", delay}}))
+	return only(query[int](ctx, db, objectsCloseSQL, namedArgs{{"ids", ids}, {"delay", delay}}))
 }
 
 // DueObjects lists up to limit objects that may be deleted, and the latest due time. It leaves out
 // those that a known standby or, as of RenewObjectAuthority, another copy may need. It also waits for
 // the synchronous standby, which may be disconnected and have no slot.
 func (db *DB) DueObjects(ctx context.Context, limit int) (ids []uuid.UUID, due time.Time, err error) {
-	ids, err = queryRows(ctx, db, objectsDueSQL, Args{{"limit", limit}}, func(row pgx.CollectableRow) (id uuid.UUID, err error) {
+	ids, err = queryRows(ctx, db, objectsDueSQL, namedArgs{{"limit", limit}}, func(row pgx.CollectableRow) (id uuid.UUID, err error) {
 		err = row.Scan(&id, &due)
 		return id, err
 	})
@@ -97,7 +97,7 @@ func (db *DB) DueObjects(ctx context.Context, limit int) (ids []uuid.UUID, due t
 
 // ForgetObjects removes the rows of deleted objects. due comes from DueObjects.
 func (db *DB) ForgetObjects(ctx context.Context, ids []uuid.UUID, due time.Time) error {
-	_, err := Query[struct{}](ctx, db, objectsForgetSQL, Args{{"ids", ids}, {"due", due}})
+	_, err := query[struct{}](ctx, db, objectsForgetSQL, namedArgs{{"ids", ids}, {"due", due}})
 	return err
 }
 
@@ -111,7 +111,7 @@ type ObjectSegment struct {
 // ObjectSegments lists up to limit rows that refer to an object. Pass the zero value or the
 // last result as after.
 func (db *DB) ObjectSegments(ctx context.Context, id uuid.UUID, after ObjectSegment, limit int) ([]ObjectSegment, error) {
-	return queryRows(ctx, db, objectSegmentsSQL, Args{
+	return queryRows(ctx, db, objectSegmentsSQL, namedArgs{
 		{"id", id}, {"partition", after.Partition}, {"end", after.End}, {"dead", after.Dead}, {"limit", limit},
 	}, pgx.RowToStructByPos[ObjectSegment])
 }
@@ -124,5 +124,5 @@ func (db *DB) RelocateSegments(ctx context.Context, rows []ObjectSegment, to []R
 	for i, r := range rows {
 		partition[i], end[i], dead[i], was[i], data[i] = r.Partition, r.End, r.Dead, r.Data, to[i].AppendTo(nil)
 	}
-	return only(Query[int](ctx, db, segmentsRelocateSQL, Args{{"partition", partition}, {"end", end}, {"dead", dead}, {"was", was}, {"data", data}}))
+	return only(query[int](ctx, db, segmentsRelocateSQL, namedArgs{{"partition", partition}, {"end", end}, {"dead", dead}, {"was", was}, {"data", data}}))
 }

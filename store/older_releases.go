@@ -34,7 +34,7 @@ const olderBrokerPoll = 100 * time.Millisecond
 // a broker that is about to reconnect.
 func checkNoOlderBroker(ctx context.Context, conn *pgx.Conn) error {
 	read := func() ([]BrokerRow, error) {
-		rows, _ := conn.Query(ctx, olderBrokersSQL.text, olderBrokersSQL.bind(Args{{"version", previousSchemaVersion}})...) // CollectRows returns the error
+		rows, _ := conn.Query(ctx, olderBrokersSQL.text, olderBrokersSQL.bind(namedArgs{{"version", previousSchemaVersion}})...) // CollectRows returns the error
 		return pgx.CollectRows(rows, func(row pgx.CollectableRow) (b BrokerRow, err error) {
 			err = row.Scan(b.fields()...)
 			return b, err
@@ -74,7 +74,7 @@ func excludeOlderReleases(ctx context.Context, conn *pgx.Conn, version, known in
 		return nil
 	}
 	err := pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
-		changed, err := tx.Exec(ctx, olderReleasesExcludeSQL.text, olderReleasesExcludeSQL.bind(Args{
+		changed, err := tx.Exec(ctx, olderReleasesExcludeSQL.text, olderReleasesExcludeSQL.bind(namedArgs{
 			{"version", previousSchemaVersion}, {"level", previousFeatureLevel},
 		})...)
 		if err == nil && changed.RowsAffected() > 0 {

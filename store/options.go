@@ -247,7 +247,7 @@ func (db *DB) Configure(ctx context.Context, call uuid.UUID, name string, p Queu
 		After, Before QueueRow
 		Created       bool
 	}
-	c, err := found(Query[*change](ctx, db, queueConfigureSQL, Args{
+	c, err := found(query[*change](ctx, db, queueConfigureSQL, namedArgs{
 		{"call", call},
 		{"name", name},
 		{"mode", configureModes[mode]},
@@ -308,12 +308,24 @@ type TopicDefault struct {
 
 // TopicDefaults returns the values of the cluster-wide defaults by topic config name.
 func (db *DB) TopicDefaults(ctx context.Context) (map[string]string, error) {
-	return only(Query[map[string]string](ctx, db, topicDefaultsSQL, nil))
+	return only(query[map[string]string](ctx, db, topicDefaultsSQL, nil))
 }
 
 // SetTopicDefaults changes cluster-wide defaults and the topics that inherit them. A
 // nil entry removes a default. Retries with the same call id take effect once.
 func (db *DB) SetTopicDefaults(ctx context.Context, call uuid.UUID, changes map[string]*TopicDefault) error {
-	_, err := Query[int64](ctx, db, topicDefaultsSetSQL, Args{{"call", call}, {"changes", changes}})
+	_, err := query[int64](ctx, db, topicDefaultsSetSQL, namedArgs{{"call", call}, {"changes", changes}})
 	return optionsError(err)
+}
+
+// ConfigureTarget is a queue whose options are about to change.
+type ConfigureTarget struct {
+	Queue       QueueRow
+	Unused      bool // it is an auto-created topic that nobody has used
+	ReadByKafka bool // a Kafka group reads its named partitions
+}
+
+// QueueToConfigure returns a queue, or ErrNotFound. topic has the options of an auto-created topic.
+func (db *DB) QueueToConfigure(ctx context.Context, name string, topic QueueOptions) (ConfigureTarget, error) {
+	return only(query[ConfigureTarget](ctx, db, queueToConfigureSQL, namedArgs{{"name", name}, {"topic", topic}}))
 }

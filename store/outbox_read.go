@@ -92,7 +92,7 @@ func (db *DB) ReadOutbox(ctx context.Context, q OutboxQuery) (OutboxBatch, error
 		return r, err
 	}
 	c := q.After
-	rows, epoch, err := queryWithEpoch(ctx, db, outboxReadSQL, Args{
+	rows, epoch, err := queryWithEpoch(ctx, db, outboxReadSQL, namedArgs{
 		{"from", c.from},
 		{"xmax", c.xmax},
 		{"running", c.running},
@@ -129,5 +129,48 @@ type OutboxBacklog struct {
 
 // OutboxBacklog counts the rows of the outbox.
 func (db *DB) OutboxBacklog(ctx context.Context) (OutboxBacklog, error) {
-	return only(Query[OutboxBacklog](ctx, db, outboxBacklogSQL, nil))
+	return only(query[OutboxBacklog](ctx, db, outboxBacklogSQL, nil))
+}
+
+// FindInOutbox returns the last outbox row from from to to that may give a queue a message with an id, or ErrNotFound.
+func (db *DB) FindInOutbox(ctx context.Context, queue string, id []byte, from, to int64) (int64, error) {
+	return only(query[int64](ctx, db, outboxFindSQL, namedArgs{{"queue", queue}, {"id", id}, {"from", from}, {"to", to}}))
+}
+
+// Rejection says why a queue has not stored a message from SQL or from a timer.
+type Rejection struct {
+	Reason   string
+	Row      int64   // of the view outbox_failed
+	TimerKey *string // nil unless it is a timer
+}
+
+// FindRejection returns why a queue has rejected the outbox row or the due timer that has an id, or ErrNotFound.
+func (db *DB) FindRejection(ctx context.Context, queue string, id []byte) (Rejection, error) {
+	return only(query[Rejection](ctx, db, idRejectedSQL, namedArgs{{"queue", queue}, {"id", id}}))
+}
+
+// RemainingInOutbox returns those of the ids whose outbox rows still exist.
+func (db *DB) RemainingInOutbox(ctx context.Context, ids []int64) ([]int64, error) {
+	return query[int64](ctx, db, outboxRemainingSQL, namedArgs{{"ids", ids}})
+}
+
+// OutboxHorizon lists the transactions that can have rows for a queue in the outbox, now or later.
+type OutboxHorizon struct {
+	Epoch int32   // the database epoch of the transaction ids
+	Since int64   // this one and all later ones
+	Open  []int64 // and these
+}
+
+// OutboxKeys is the result of LastInOutbox.
+type OutboxKeys struct {
+	OutboxHorizon
+	Last int64 // the id of the row, or 0
+}
+
+// LastInOutbox finds the last outbox row up to last that has one of the keys in a queue. Nil stands for all keys.
+// h is zero, or the horizon that an earlier call has returned for the queue.
+func (db *DB) LastInOutbox(ctx context.Context, queue string, keys [][]byte, last int64, h OutboxHorizon) (OutboxKeys, error) {
+	return only(query[OutboxKeys](ctx, db, outboxKeysSQL, namedArgs{
+		{"queue", queue}, {"keys", keys}, {"last", last}, {"since", h.Since}, {"epoch", h.Epoch}, {"open", h.Open},
+	}))
 }

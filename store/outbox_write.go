@@ -40,7 +40,7 @@ func (db *DB) PublishOutbox(ctx context.Context, epoch OutboxEpoch, segs []Outbo
 			numbers, positions = append(numbers, int32(i+1)), append(positions, at+1)
 		}
 	}
-	args := outboxPublishSQL.bind(segmentArgs(plain, epoch.database, dataPlaceholder{}, Args{
+	args := outboxPublishSQL.bind(segmentArgs(plain, epoch.database, dataPlaceholder{}, namedArgs{
 		{"wait", wait}, {"partition", partitionIDs(plain)}, {"rows", ids}, {"row_segment", numbers}, {"row_position", positions},
 	}))
 	err = db.writeOutbox(ctx, outboxPublishSQL, epoch, func(conn *pgx.Conn) error {
@@ -73,7 +73,7 @@ func (db *DB) publishOne(ctx context.Context, epoch OutboxEpoch, s *OutboxSegmen
 	if !c.fitsOne() {
 		return nil, nil
 	}
-	args := outboxPublishOneSQL.bind(c.segmentOfOne(epoch.database, dataPlaceholder{}, Args{{"rows", s.Rows}}))
+	args := outboxPublishOneSQL.bind(c.segmentOfOne(epoch.database, dataPlaceholder{}, namedArgs{{"rows", s.Rows}}))
 	err = db.writeOutbox(ctx, outboxPublishOneSQL, epoch, func(conn *pgx.Conn) error {
 		return callFastPath(ctx, conn, outboxPublishOneSQL, args, dataOf(segs), func(row *pgbinary.Row) {
 			res = []SegmentResult{{Epoch: epoch.database}}
@@ -90,7 +90,7 @@ func (db *DB) publishOne(ctx context.Context, epoch OutboxEpoch, s *OutboxSegmen
 func (db *DB) RejectOutbox(ctx context.Context, epoch OutboxEpoch, ids []int64, reasons []string) error {
 	var moved int64
 	err := db.writeOutbox(ctx, outboxRejectSQL, epoch, func(conn *pgx.Conn) error {
-		tag, err := conn.Exec(ctx, outboxRejectSQL.text, outboxRejectSQL.bind(Args{{"ids", ids}, {"reasons", reasons}})...)
+		tag, err := conn.Exec(ctx, outboxRejectSQL.text, outboxRejectSQL.bind(namedArgs{{"ids", ids}, {"reasons", reasons}})...)
 		moved = tag.RowsAffected()
 		return err
 	})
@@ -101,7 +101,7 @@ func (db *DB) RejectOutbox(ctx context.Context, epoch OutboxEpoch, ids []int64, 
 }
 
 // writeOutbox runs a write in the given epoch only. In another, the same ids may name other rows.
-func (db *DB) writeOutbox(ctx context.Context, s *Statement, epoch OutboxEpoch, write func(*pgx.Conn) error) error {
+func (db *DB) writeOutbox(ctx context.Context, s *sqlStatement, epoch OutboxEpoch, write func(*pgx.Conn) error) error {
 	conn, err := db.acquire(ctx, s)
 	if err != nil {
 		return err

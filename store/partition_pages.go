@@ -8,7 +8,7 @@ import (
 
 // PartitionPage returns a queue's first limit partitions from number from on, in order.
 func (db *DB) PartitionPage(ctx context.Context, queueID int64, from, limit int) ([]PartitionRow, error) {
-	return inEpoch(queryWithEpoch(ctx, db, partitionPageSQL, Args{{"queue", queueID}, {"from", from}, {"limit", limit}}, scanPartition))
+	return inEpoch(queryWithEpoch(ctx, db, partitionPageSQL, namedArgs{{"queue", queueID}, {"from", from}, {"limit", limit}}, scanPartition))
 }
 
 // SegmentsAtTime returns, for each partition, the first segment at or above the log start whose running maximum
@@ -21,7 +21,7 @@ func (db *DB) SegmentsAtTime(ctx context.Context, partitions, times []int64, byt
 		i int
 		SegmentRow
 	}
-	rows, err := queryRows(ctx, db, segmentsAtTimeSQL, Args{
+	rows, err := queryRows(ctx, db, segmentsAtTimeSQL, namedArgs{
 		{"partitions", partitions}, {"times", times}, {"bytes_max", bytesMax},
 	}, func(row pgx.CollectableRow) (s numbered, err error) {
 		err = row.Scan(&s.i, &s.Partition, &s.End, &s.Base, &s.CreatedAt, &s.MaxTimestamp, &s.Epoch, &s.Records, &s.Size, &s.Header, &s.Data)
@@ -43,7 +43,7 @@ func (db *DB) SegmentsAtTime(ctx context.Context, partitions, times []int64, byt
 // PurgeLogs is PurgeLog for distinct partitions in one commit. It returns the log start of each, or -1
 // if the partition needs PurgeLog because it is gone, is locked or has a replay to cancel.
 func (db *DB) PurgeLogs(ctx context.Context, partitions, before []int64) ([]int64, error) {
-	results, err := only(Query[[]*int64](ctx, db, logsPurgeSQL, Args{{"partitions", partitions}, {"before", before}}))
+	results, err := only(query[[]*int64](ctx, db, logsPurgeSQL, namedArgs{{"partitions", partitions}, {"before", before}}))
 	starts := make([]int64, len(results))
 	for i, start := range results {
 		starts[i] = orMinus1(start)
@@ -54,5 +54,10 @@ func (db *DB) PurgeLogs(ctx context.Context, partitions, before []int64) ([]int6
 // CursorsInSmallQueues returns all of a group's committed offsets, as Cursors does, except those in
 // queues with more than partitionsMax partitions.
 func (db *DB) CursorsInSmallQueues(ctx context.Context, group string, partitionsMax int) ([]CursorRow, error) {
-	return queryRows(ctx, db, cursorListSQL, Args{{"group", group}, {"limit", partitionsMax}}, scanCursor)
+	return queryRows(ctx, db, cursorListSQL, namedArgs{{"group", group}, {"limit", partitionsMax}}, scanCursor)
+}
+
+// NewestTimestamps returns the running maximum timestamp at the end of each partition, or 0 for a partition without segments.
+func (db *DB) NewestTimestamps(ctx context.Context, partitions []int64) ([]int64, error) {
+	return query[int64](ctx, db, newestTimestampsSQL, namedArgs{{"partitions", partitions}})
 }

@@ -30,7 +30,7 @@ func (db *DB) followPromotions(ctx context.Context, hosts *hostOrder) {
 			stop()
 		})
 		address, timeline := failover.Search(search, hosts.others(), func(ctx context.Context, conn *pgx.Conn) (later int64, err error) {
-			args := promotedSQL.bind(Args{{"system_id", known.SystemID}, {"timeline", known.Timeline}})
+			args := promotedSQL.bind(namedArgs{{"system_id", known.SystemID}, {"timeline", known.Timeline}})
 			err = conn.QueryRow(ctx, promotedSQL.text, append([]any{pgx.QueryExecModeExec}, args...)...).Scan(&later)
 			return later, err
 		})

@@ -54,7 +54,7 @@ func checkPublications(ctx context.Context, conn *pgx.Conn, cfg Config, migratio
 		return err
 	}
 	var publications []Publication
-	err = conn.QueryRow(ctx, publicationsSQL.text, publicationsSQL.bind(Args{
+	err = conn.QueryRow(ctx, publicationsSQL.text, publicationsSQL.bind(namedArgs{
 		{"schema", cfg.Schema}, {"tables", column(added, func(o *schemaObject) string { return o.name })},
 	})...).Scan(&publications)
 	if err != nil && !isDenied(err) {
@@ -108,7 +108,7 @@ var TableNames = sync.OnceValue(func() []string {
 // Publications lists the publications that cover tables of Queen, by name. The list is empty if
 // the server denies [SourcePublications].
 func (db *DB) Publications(ctx context.Context) ([]Publication, error) {
-	found, err := only(Query[[]Publication](ctx, db, publicationsSQL, Args{{"schema", db.cfg.Schema}, {"tables", TableNames()}}))
+	found, err := only(query[[]Publication](ctx, db, publicationsSQL, namedArgs{{"schema", db.cfg.Schema}, {"tables", TableNames()}}))
 	if isDenied(err) {
 		return nil, nil
 	}

@@ -15,8 +15,8 @@ const queryPattern = "query/*.sql"
 //go:embed query/*.sql
 var queryFiles embed.FS
 
-// Statement is a statement of the directory query, with the way in which it is run. statements.go declares them all.
-type Statement struct {
+// sqlStatement is a statement of the directory query, with the way in which it is run. statements.go declares them all.
+type sqlStatement struct {
 	sqlText
 	kind   kind
 	pool   pool
@@ -55,15 +55,15 @@ const (
 )
 
 // statement declares a statement. It panics if the directory query has none of that name.
-func statement(name string, k kind, p pool, action string) *Statement {
+func statement(name string, k kind, p pool, action string) *sqlStatement {
 	return newStatement(findText(name), k, p, action)
 }
 
 // connStatement declares a statement that runs on a connection that its caller holds, as in a login, a migration
 // or a diagnosis. The caller also handles its errors.
-func connStatement(name string) *Statement { return &Statement{sqlText: findText(name)} }
+func connStatement(name string) *sqlStatement { return &sqlStatement{sqlText: findText(name)} }
 
-func newStatement(sql sqlText, k kind, p pool, action string) *Statement {
+func newStatement(sql sqlText, k kind, p pool, action string) *sqlStatement {
 	const placeholder = "SELECT 'placeholder for the write'"
 	switch k {
 	case kindWrite:
@@ -72,7 +72,7 @@ func newStatement(sql sqlText, k kind, p pool, action string) *Statement {
 		sql.text = strings.Replace(findText("unreplicated").text, placeholder, sql.text, 1)
 	case kindRead, kindOptional, kindPoll:
 	}
-	return &Statement{sql, k, p, action}
+	return &sqlStatement{sql, k, p, action}
 }
 
 // sqlText is a statement whose parameters have been numbered. Unlike with pgx.NamedArgs, that happens once and not
@@ -114,8 +114,8 @@ func numberParams(name, text string) sqlText {
 	return s
 }
 
-// Args has one value for each parameter of a statement, in any order. The name of @queue is "queue".
-type Args []struct {
+// namedArgs has one value for each parameter of a statement, in any order. The name of @queue is "queue".
+type namedArgs []struct {
 	Name  string
 	Value any
 }
@@ -123,7 +123,7 @@ type Args []struct {
 // bind returns the values in the order of the parameters. It panics if a name is missing, unknown
 // or repeated. Each search starts at the previous match, so arguments that are in order cost two
 // comparisons each.
-func (s *sqlText) bind(args Args) []any {
+func (s *sqlText) bind(args namedArgs) []any {
 	if len(args) != len(s.params) {
 		panic(fmt.Sprintf("BUG: statement %s has %d parameters, but got %d arguments", s.name, len(s.params), len(args)))
 	}

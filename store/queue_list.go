@@ -49,7 +49,7 @@ type QueueCounts struct {
 
 // QueueCounts returns the current counts of those of the queues that exist, in any order.
 func (db *DB) QueueCounts(ctx context.Context, topicIDs []uuid.UUID) ([]QueueCounts, error) {
-	return queryRows(ctx, db, queueCountsSQL, Args{{"topic_ids", uuidArrayOf(topicIDs)}}, func(row pgx.CollectableRow) (c QueueCounts, err error) {
+	return queryRows(ctx, db, queueCountsSQL, namedArgs{{"topic_ids", uuidArrayOf(topicIDs)}}, func(row pgx.CollectableRow) (c QueueCounts, err error) {
 		var topicID pgtype.UUID
 		err = row.Scan(&topicID, &c.Partitions, &c.FreeNumbers, &c.Version)
 		c.TopicID = topicID.Bytes

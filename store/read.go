@@ -87,7 +87,7 @@ func (db *DB) querySpans(ctx context.Context, spans []ReadSpan, bytesMax int, co
 	defer conn.Release()
 	ctx, cancel := db.withResponseTimeout(ctx)
 	defer cancel()
-	rows, err := conn.Query(ctx, segmentReadSQL.text, segmentReadSQL.bind(Args{
+	rows, err := conn.Query(ctx, segmentReadSQL.text, segmentReadSQL.bind(namedArgs{
 		{"partitions", parts}, {"offsets", offsets}, {"sizes", sizes}, {"bytes_max", int64(bytesMax)}, {"committed", committed},
 	})...)
 	if err == nil {
@@ -160,7 +160,7 @@ func (db *DB) Marks(ctx context.Context, partitions []int64) ([]Mark, error) {
 		n.m.Found, n.m.Txn = true, txnMarks(orMinus1(open), orMinus1(abort))
 		return n, err
 	}
-	rows, epoch, err := queryWithEpoch(ctx, db, markListSQL, Args{{"partitions", partitions}}, scan)
+	rows, epoch, err := queryWithEpoch(ctx, db, markListSQL, namedArgs{{"partitions", partitions}}, scan)
 	if err != nil {
 		return nil, err
 	}
@@ -182,7 +182,7 @@ type SegmentHeader struct {
 // at or above from. It stops at bytesMax bytes or rowsMax rows, but returns at least one header if
 // there is any.
 func (db *DB) SegmentHeaders(ctx context.Context, partition, from int64, bytesMax, rowsMax int) ([]SegmentHeader, error) {
-	return queryRows(ctx, db, segmentHeadersSQL, Args{
+	return queryRows(ctx, db, segmentHeadersSQL, namedArgs{
 		{"partition", partition}, {"from", from}, {"bytes_max", bytesMax}, {"rows_max", rowsMax},
 	}, func(row pgx.CollectableRow) (h SegmentHeader, err error) {
 		err = row.Scan(&h.End, &h.Header)
@@ -202,7 +202,7 @@ func (db *DB) EpochEnd(ctx context.Context, partition int64, epoch int32) (found
 		err = row.Scan(&e.epoch, &e.end)
 		return e, err
 	}
-	e, err := only(queryRows(ctx, db, epochEndSQL, Args{{"partition", partition}, {"epoch", epoch}}, scan))
+	e, err := only(queryRows(ctx, db, epochEndSQL, namedArgs{{"partition", partition}, {"epoch", epoch}}, scan))
 	if errors.Is(err, ErrNotFound) {
 		return -1, -1, false, nil
 	}
@@ -261,5 +261,5 @@ func (db *DB) GaplessEnds(ctx context.Context, ranges []OffsetRange) ([]int64, e
 	for i, r := range ranges {
 		ids[i], from[i], to[i] = r.Partition, r.From, r.To
 	}
-	return Query[int64](ctx, db, segmentGaplessSQL, Args{{"partitions", ids}, {"from", from}, {"to", to}, {"limit", gaplessRowsMax}})
+	return query[int64](ctx, db, segmentGaplessSQL, namedArgs{{"partitions", ids}, {"from", from}, {"to", to}, {"limit", gaplessRowsMax}})
 }

@@ -125,7 +125,7 @@ func TestReadBoundsBytesAndReturnsFirstWhole(t *testing.T) {
 		t.Fatal(err)
 	}
 	check(ends(much, store.ReadSpan{p[0], 11, much, false}, store.ReadSpan{p[0], 12, much, false}), nil, []int64{14, 15, 16})
-	reads, err := db.Read(t.Context(), []store.ReadSpan{{p[0], 3, 1, false}, {p[3], 0, 1}}, 1, false)
+	reads, err := db.Read(t.Context(), []store.ReadSpan{{p[0], 3, 1, false}, {p[3], 0, 1, false}}, 1, false)
 	if err != nil || reads[0].LogStart != 12 || reads[0].NextOffset != 17 || reads[0].LastStable != 17 || reads[1].LogStart != 0 || reads[1].NextOffset != 0 {
 		t.Errorf("marks are %+v, %v", reads, err)
 	}
@@ -281,7 +281,7 @@ func TestTimeAndEpochSearchAgreeWithScan(t *testing.T) {
 			}
 		}
 		want := first(func(s stored) bool { return s.maxTS == ts })
-		newest, err := store.Query[int64](t.Context(), db, store.NewestTimestampsSQL, store.Args{{"partitions", []int64{id}}})
+		newest, err := db.NewestTimestamps(t.Context(), []int64{id})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -37,7 +37,7 @@ type Consumption struct {
 // checks the age of up to segmentsMax segments per partition. Rows of log_txns are kept for the
 // dedup window, and for at least keepSeconds.
 func (db *DB) CheckRetention(ctx context.Context, partitions []int64, segmentsMax, keepSeconds int) ([]RetentionCheck, error) {
-	return queryRows(ctx, db, retentionCheckSQL, Args{
+	return queryRows(ctx, db, retentionCheckSQL, namedArgs{
 		{"partitions", partitions}, {"segments", segmentsMax}, {"keep_seconds", keepSeconds},
 	}, func(row pgx.CollectableRow) (c RetentionCheck, err error) {
 		var start, bytes *int64
@@ -55,7 +55,7 @@ type raised struct {
 }
 
 func (db *DB) raise(ctx context.Context, partitions []int64, segmentsMax int) ([]raised, error) {
-	return queryRows(ctx, db, retentionRaiseSQL, Args{{"partitions", partitions}, {"segments", segmentsMax}}, pgx.RowToStructByPos[raised])
+	return queryRows(ctx, db, retentionRaiseSQL, namedArgs{{"partitions", partitions}, {"segments", segmentsMax}}, pgx.RowToStructByPos[raised])
 }
 
 // ApplyRetention raises the log start offset as far as CheckRetention would allow now, and returns it,
@@ -80,20 +80,20 @@ func (db *DB) PurgeExpired(ctx context.Context, partitions []int64, segmentsMax 
 	for _, r := range rows {
 		starts[r.Partition] = r.LogStart
 	}
-	_, err = Query[struct{}](ctx, db, segmentsPurgeManySQL, Args{{"partitions", partitions}, {"segments_max", segmentsMax}})
+	_, err = query[struct{}](ctx, db, segmentsPurgeManySQL, namedArgs{{"partitions", partitions}, {"segments_max", segmentsMax}})
 	return starts, err
 }
 
 // DeleteIdlePartitions deletes those of a queue's partitions that CheckRetention would report as idle now,
 // and returns them. It skips those that are in use.
 func (db *DB) DeleteIdlePartitions(ctx context.Context, queue int64, partitions []int64, keepSeconds int) ([]int64, error) {
-	return only(Query[[]int64](ctx, db, partitionsDeleteIdleSQL, Args{{"queue", queue}, {"partitions", partitions}, {"keep_seconds", keepSeconds}}))
+	return only(query[[]int64](ctx, db, partitionsDeleteIdleSQL, namedArgs{{"queue", queue}, {"partitions", partitions}, {"keep_seconds", keepSeconds}}))
 }
 
 // PurgeSegments deletes up to rowsMax segments below the log start, and stops once it has deleted
 // bytesMax bytes. It returns the number deleted, and whether more remain.
 func (db *DB) PurgeSegments(ctx context.Context, partition int64, rowsMax int, bytesMax int64) (n int, more bool, err error) {
-	return purged(queryRows(ctx, db, segmentsPurgeSQL, Args{{"partition", partition}, {"rows", rowsMax}, {"bytes", bytesMax}}, scanPurge))
+	return purged(queryRows(ctx, db, segmentsPurgeSQL, namedArgs{{"partition", partition}, {"rows", rowsMax}, {"bytes", bytesMax}}, scanPurge))
 }
 
 // PurgeSidecar deletes up to rowsMax rows of log_txns that are older than both the dedup window and
@@ -101,14 +101,14 @@ func (db *DB) PurgeSegments(ctx context.Context, partition int64, rowsMax int, b
 // producer states that were unused for producerSeconds. It returns the total deleted, and whether
 // more may remain.
 func (db *DB) PurgeSidecar(ctx context.Context, partition int64, rowsMax int, bytesMax int64, keepSeconds, producerSeconds int) (n int, more bool, err error) {
-	return purged(queryRows(ctx, db, txnsPurgeSQL, Args{
+	return purged(queryRows(ctx, db, txnsPurgeSQL, namedArgs{
 		{"partition", partition}, {"rows", rowsMax}, {"bytes", bytesMax}, {"keep", keepSeconds}, {"producers", producerSeconds},
 	}, scanPurge))
 }
 
 // PurgeSidecars is one step of PurgeSidecar in each of the ascending partitions.
 func (db *DB) PurgeSidecars(ctx context.Context, partitions []int64, rowsMax int, bytesMax int64, keepSeconds, producerSeconds int) error {
-	_, err := Query[struct{}](ctx, db, txnsPurgeManySQL, Args{
+	_, err := query[struct{}](ctx, db, txnsPurgeManySQL, namedArgs{
 		{"partitions", partitions}, {"rows", rowsMax}, {"bytes", bytesMax}, {"keep", keepSeconds}, {"producers", producerSeconds},
 	})
 	return err
@@ -147,7 +147,7 @@ func (db *DB) PurgeLog(ctx context.Context, partition, before int64, at time.Tim
 		timestamp = new(at.UnixMilli())
 	}
 	for {
-		s, err := only(queryRows(ctx, db, logPurgeSQL, Args{
+		s, err := only(queryRows(ctx, db, logPurgeSQL, namedArgs{
 			{"partition", partition}, {"before", before}, {"timestamp", timestamp}, {"replays", purgeReplaysMax},
 		}, pgx.RowToStructByPos[step]))
 		if err == nil && s.LogStart == nil {
@@ -164,11 +164,11 @@ func (db *DB) PurgeLog(ctx context.Context, partition, before int64, at time.Tim
 // newer than after. It returns the number deleted, and the value of after for the next step. The
 // zero time starts at the oldest.
 func (db *DB) PurgeCalls(ctx context.Context, after time.Time, keepSeconds, rowsMax int) (deleted int, upto time.Time, err error) {
-	return db.purgeAfter(ctx, callsPurgeSQL, Args{{"after", after}, {"keep", keepSeconds}, {"rows", rowsMax}})
+	return db.purgeAfter(ctx, callsPurgeSQL, namedArgs{{"after", after}, {"keep", keepSeconds}, {"rows", rowsMax}})
 }
 
 // purgeAfter runs one step of a purge that resumes at the time where the previous step ended.
-func (db *DB) purgeAfter(ctx context.Context, sql *Statement, args Args) (deleted int, upto time.Time, err error) {
+func (db *DB) purgeAfter(ctx context.Context, sql *sqlStatement, args namedArgs) (deleted int, upto time.Time, err error) {
 	type result struct {
 		deleted int
 		upto    time.Time
@@ -179,4 +179,15 @@ func (db *DB) purgeAfter(ctx context.Context, sql *Statement, args Args) (delete
 	}
 	a, err := only(queryRows(ctx, db, sql, args, scan))
 	return a.deleted, a.upto, err
+}
+
+// RetentionPreview counts what retention would delete in some partitions of a queue.
+type RetentionPreview struct {
+	Messages, Unfinished, Bytes int64
+	More                        bool // the queue has further partitions
+}
+
+// PreviewRetention counts what other options would delete in the partitions with the numbers from from to below below.
+func (db *DB) PreviewRetention(ctx context.Context, queue int64, options QueueOptions, from, below int) (RetentionPreview, error) {
+	return only(query[RetentionPreview](ctx, db, retentionPreviewSQL, namedArgs{{"queue", queue}, {"options", options}, {"from", from}, {"below", below}}))
 }

@@ -27,7 +27,7 @@ type schemaRights struct {
 }
 
 func findSchema(ctx context.Context, q querier, schema string) (r schemaRights, err error) {
-	rows, err := q.Query(ctx, schemaFindSQL.text, schemaFindSQL.bind(Args{{"schema", schema}})...)
+	rows, err := q.Query(ctx, schemaFindSQL.text, schemaFindSQL.bind(namedArgs{{"schema", schema}})...)
 	if err != nil {
 		return r, fmt.Errorf("find schema: %w", err)
 	}

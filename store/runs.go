@@ -63,7 +63,7 @@ func (db *DB) buildRun(ctx context.Context, partition int64, shape runShape) (di
 		entries, ends := w.entries.sorted(runBlockIDs)
 		w.entries = nil
 		var wrote *bool
-		err = conn.QueryRow(ctx, runWriteSQL.text, runWriteSQL.bind(Args{
+		err = conn.QueryRow(ctx, runWriteSQL.text, runWriteSQL.bind(namedArgs{
 			{"partition", partition},
 			{"above", w.above},
 			{"replaced", w.replaced},
@@ -103,7 +103,7 @@ func planRun(ctx context.Context, conn *pgx.Conn, partition int64, shape runShap
 		w.above = runs[len(runs)-1].last
 	}
 	var first, last, n *int64
-	if err := conn.QueryRow(ctx, runDueSQL.text, runDueSQL.bind(Args{{"partition", partition}, {"above", w.above}, {"ids", shape.ids}})...).Scan(&first, &last, &n); err != nil {
+	if err := conn.QueryRow(ctx, runDueSQL.text, runDueSQL.bind(namedArgs{{"partition", partition}, {"above", w.above}, {"ids", shape.ids}})...).Scan(&first, &last, &n); err != nil {
 		return nil, err
 	}
 	if n != nil && *n >= int64(shape.ids) {
@@ -112,7 +112,7 @@ func planRun(ctx context.Context, conn *pgx.Conn, partition int64, shape runShap
 		}
 		w.first, w.last, w.ids = *first, *last, int32(*n)
 		w.entries = make(runEntries, 0, *n)
-		rows, err := conn.Query(ctx, runRowsSQL.text, runRowsSQL.bind(Args{{"partition", partition}, {"above", w.above}, {"last", w.last}})...)
+		rows, err := conn.Query(ctx, runRowsSQL.text, runRowsSQL.bind(namedArgs{{"partition", partition}, {"above", w.above}, {"last", w.last}})...)
 		if err != nil {
 			return nil, err
 		}
@@ -136,7 +136,7 @@ func planRun(ctx context.Context, conn *pgx.Conn, partition int64, shape runShap
 		shift[r.last] = r.first - w.first
 	}
 	w.entries = make(runEntries, 0, w.ids)
-	rows, err := conn.Query(ctx, runBlocksSQL.text, runBlocksSQL.bind(Args{{"partition", partition}, {"replaced", w.replaced}})...)
+	rows, err := conn.Query(ctx, runBlocksSQL.text, runBlocksSQL.bind(namedArgs{{"partition", partition}, {"replaced", w.replaced}})...)
 	if err != nil {
 		return nil, err
 	}
@@ -149,7 +149,7 @@ func planRun(ctx context.Context, conn *pgx.Conn, partition int64, shape runShap
 func spansRun(first, last int64) bool { return last-first <= math.MaxInt32 }
 
 func listRuns(ctx context.Context, conn *pgx.Conn, partition int64) ([]run, error) {
-	rows, err := conn.Query(ctx, runListSQL.text, runListSQL.bind(Args{{"partition", partition}})...)
+	rows, err := conn.Query(ctx, runListSQL.text, runListSQL.bind(namedArgs{{"partition", partition}})...)
 	if err != nil {
 		return nil, err
 	}

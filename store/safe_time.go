@@ -14,7 +14,7 @@ var earliestSafeTime = time.Unix(0, 0)
 // SafeTime returns a time on the database clock. Reads that begin afterwards see every
 // write before it.
 func (db *DB) SafeTime(ctx context.Context) (time.Time, error) {
-	safe, err := only(Query[time.Time](ctx, db, safeTimeSQL, nil))
+	safe, err := only(query[time.Time](ctx, db, safeTimeSQL, nil))
 	if !isDenied(err) {
 		return safe, err
 	}

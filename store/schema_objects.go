@@ -149,7 +149,7 @@ func missingObjects(ctx context.Context, conn *pgx.Conn, objects []schemaObject)
 // findObjects returns the labels of the current schema's objects that share a name with one of the given objects.
 func findObjects(ctx context.Context, conn *pgx.Conn, objects []schemaObject) ([]string, error) {
 	names := column(objects, func(o *schemaObject) string { return o.name })
-	rows, _ := conn.Query(ctx, objectsListSQL.text, objectsListSQL.bind(Args{{"names", slices.Compact(names)}})...) // CollectRows returns the error
+	rows, _ := conn.Query(ctx, objectsListSQL.text, objectsListSQL.bind(namedArgs{{"names", slices.Compact(names)}})...) // CollectRows returns the error
 	found, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
 		return nil, fmt.Errorf("list the objects of the schema: %w", err)

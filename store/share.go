@@ -65,7 +65,7 @@ func (db *DB) ShareStates(ctx context.Context, group string, partitions []int64)
 		s.Paused, s.KeyOrder = paused, keyOrder
 		return s, err
 	}
-	states, epoch, err := queryWithEpoch(ctx, db, shareStateSQL, Args{{"group", group}, {"partitions", partitions}}, scan)
+	states, epoch, err := queryWithEpoch(ctx, db, shareStateSQL, namedArgs{{"group", group}, {"partitions", partitions}}, scan)
 	for i := range states {
 		states[i].Epoch = epoch
 	}
@@ -180,7 +180,7 @@ func (db *DB) ApplyShare(ctx context.Context, call uuid.UUID, c *ShareCall) (Sha
 	for i, a := range c.Done {
 		leases[i], firsts[i], lasts[i] = a.Lease, a.First, a.Last
 	}
-	rows, epoch, err := queryWithEpoch(ctx, db, shareApplySQL, Args{
+	rows, epoch, err := queryWithEpoch(ctx, db, shareApplySQL, namedArgs{
 		{"call", call},
 		{"partition", c.Partition},
 		{"group", c.Group},
@@ -216,15 +216,15 @@ type ShareScan struct {
 
 // ScanShares checks up to rowsMax states after a key.
 func (db *DB) ScanShares(ctx context.Context, after ShareKey, rowsMax int) (ShareScan, error) {
-	return db.scanShares(ctx, rowsMax, shareDueSQL, Args{{"partition", after.Partition}, {"group", after.Group}, {"limit", rowsMax}})
+	return db.scanShares(ctx, rowsMax, shareDueSQL, namedArgs{{"partition", after.Partition}, {"group", after.Group}, {"limit", rowsMax}})
 }
 
 // CheckShares is ScanShares within the given ascending partitions.
 func (db *DB) CheckShares(ctx context.Context, partitions []int64, after ShareKey, rowsMax int) (ShareScan, error) {
-	return db.scanShares(ctx, rowsMax, shareCheckSQL, Args{{"partitions", partitions}, {"partition", after.Partition}, {"group", after.Group}, {"limit", rowsMax}})
+	return db.scanShares(ctx, rowsMax, shareCheckSQL, namedArgs{{"partitions", partitions}, {"partition", after.Partition}, {"group", after.Group}, {"limit", rowsMax}})
 }
 
-func (db *DB) scanShares(ctx context.Context, rowsMax int, sql *Statement, args Args) (scan ShareScan, err error) {
+func (db *DB) scanShares(ctx context.Context, rowsMax int, sql *sqlStatement, args namedArgs) (scan ShareScan, err error) {
 	keys, err := queryRows(ctx, db, sql, args, func(row pgx.CollectableRow) (k ShareKey, err error) {
 		var due bool
 		var in *time.Duration
@@ -246,5 +246,5 @@ func (db *DB) scanShares(ctx context.Context, rowsMax int, sql *Statement, args 
 // SweepShare ends expired locks and turns some rejected records into dead letters. It returns
 // the number of expired records, and whether to call it again.
 func (db *DB) SweepShare(ctx context.Context, k ShareKey) (expired int, more bool, err error) {
-	return purged(queryRows(ctx, db, shareSweepSQL, Args{{"partition", k.Partition}, {"group", k.Group}}, scanPurge))
+	return purged(queryRows(ctx, db, shareSweepSQL, namedArgs{{"partition", k.Partition}, {"group", k.Group}}, scanPurge))
 }

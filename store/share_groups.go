@@ -31,7 +31,7 @@ func isGroupTypeError(err error) bool {
 // InitShareGroup creates a share group, or returns ErrGroupType. If the group is new to the
 // queue, which may be 0 for none, it starts there at the given offsets. It is idempotent.
 func (db *DB) InitShareGroup(ctx context.Context, group string, queue int64, partitions, offsets []int64) error {
-	ok, err := only(Query[bool](ctx, db, shareInitSQL, Args{{"group", group}, {"queue", orNull(queue)}, {"partitions", partitions}, {"offsets", offsets}}))
+	ok, err := only(query[bool](ctx, db, shareInitSQL, namedArgs{{"group", group}, {"queue", orNull(queue)}, {"partitions", partitions}, {"offsets", offsets}}))
 	if err == nil && !ok {
 		return ErrGroupType
 	}
@@ -40,12 +40,12 @@ func (db *DB) InitShareGroup(ctx context.Context, group string, queue int64, par
 
 // ShareGroupTopics returns the topic ids of a share group in name order, or ErrNotFound.
 func (db *DB) ShareGroupTopics(ctx context.Context, group string) ([]uuid.UUID, error) {
-	return only(Query[[]uuid.UUID](ctx, db, shareGroupFindSQL, Args{{"group", group}}))
+	return only(query[[]uuid.UUID](ctx, db, shareGroupFindSQL, namedArgs{{"group", group}}))
 }
 
 // ShareGroups returns the sorted names of the share groups.
 func (db *DB) ShareGroups(ctx context.Context) ([]string, error) {
-	return Query[string](ctx, db, shareGroupListSQL, nil)
+	return query[string](ctx, db, shareGroupListSQL, nil)
 }
 
 // AlterShareOffsets restarts a share group at the given offsets, once per call id. It returns
@@ -55,7 +55,7 @@ func (db *DB) AlterShareOffsets(ctx context.Context, call uuid.UUID, group strin
 		Refused string
 		Reset   []int64
 	}
-	r, err := only(Query[result](ctx, db, shareAlterSQL, Args{
+	r, err := only(query[result](ctx, db, shareAlterSQL, namedArgs{
 		{"call", call}, {"group", group}, {"slot", under.Slot}, {"slot_epoch", under.Epoch}, {"partitions", partitions}, {"offsets", offsets},
 	}))
 	if refusal := map[string]error{"leased": ErrLeased, "fenced": ErrFenced}[r.Refused]; refusal != nil {

@@ -101,7 +101,7 @@ func checkNames(ctx context.Context, conn *pgx.Conn, schema string, migrations f
 
 	var taken []string
 	var name, body string
-	rows, _ := conn.Query(ctx, namesTakenSQL.text, namesTakenSQL.bind(Args{
+	rows, _ := conn.Query(ctx, namesTakenSQL.text, namesTakenSQL.bind(namedArgs{
 		{"schema", schema}, {"relations", append(relations, bookkeeping...)}, {"routines", routines},
 	})...) // ForEachRow returns the error
 	if _, err := pgx.ForEachRow(rows, []any{&name, &body}, func() error {

@@ -65,5 +65,5 @@ func (db *DB) AssignSlots(ctx context.Context, self uuid.UUID, owners map[int]uu
 			to = append(to, &owner)
 		}
 	}
-	return only(Query[int](ctx, db, slotsAssignSQL, Args{{"instance", self}, {"slot", numbers}, {"owner", to}, {"dead_ms", BrokerDeadAfter.Milliseconds()}}))
+	return only(query[int](ctx, db, slotsAssignSQL, namedArgs{{"instance", self}, {"slot", numbers}, {"owner", to}, {"dead_ms", BrokerDeadAfter.Milliseconds()}}))
 }

@@ -108,10 +108,10 @@ func TestArgumentsAreBoundByName(t *testing.T) {
 	if want := "SELECT f(p_a => $1, p_b_c => $2::text) WHERE $3 @> $1"; s.text != want {
 		t.Errorf("got %q, want %q", s.text, want)
 	}
-	if got := s.bind(Args{{"d", nil}, {"b_c", 2}, {"a", 1}}); !slices.Equal(got, []any{1, 2, nil}) {
+	if got := s.bind(namedArgs{{"d", nil}, {"b_c", 2}, {"a", 1}}); !slices.Equal(got, []any{1, 2, nil}) {
 		t.Errorf("got %v", got)
 	}
-	for what, args := range map[string]Args{
+	for what, args := range map[string]namedArgs{
 		"missing":  {{"a", 1}, {"b_c", 2}},
 		"extra":    {{"a", 1}, {"b_c", 2}, {"d", 3}, {"e", 4}},
 		"unknown":  {{"a", 1}, {"b_c", 2}, {"e", 3}},

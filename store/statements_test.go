@@ -4,8 +4,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"io/fs"
-	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -60,19 +59,13 @@ func TestEachStatementIsUsedWithItsParameters(t *testing.T) {
 }
 
 // callerFiles lists the source files that may run a statement.
-func callerFiles(t *testing.T) (paths []string) {
+func callerFiles(t *testing.T) []string {
 	t.Helper()
-	for _, dir := range []string{".", "../queen"} {
-		if err := fs.WalkDir(os.DirFS(dir), ".", func(path string, _ fs.DirEntry, err error) error {
-			if strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go") && path != "statements.go" {
-				paths = append(paths, dir+"/"+path)
-			}
-			return err
-		}); err != nil {
-			t.Fatal(err)
-		}
+	paths, err := filepath.Glob("*.go")
+	if err != nil {
+		t.Fatal(err)
 	}
-	return paths
+	return slices.DeleteFunc(paths, func(path string) bool { return strings.HasSuffix(path, "_test.go") || path == "statements.go" })
 }
 
 func parseGo(t *testing.T, fset *token.FileSet, path string) *ast.File {
@@ -100,7 +93,7 @@ type sourceCall struct {
 	params    []string
 }
 
-// callsIn finds the forms f(s, Args{...}), f(s, nil), s.bind(Args{...}) and f(s.text).
+// callsIn finds the forms f(s, namedArgs{...}), f(s, nil), s.bind(namedArgs{...}) and f(s.text).
 func callsIn(file *ast.File) (calls []sourceCall) {
 	for n := range ast.Preorder(file) {
 		call, ok := n.(*ast.CallExpr)
@@ -121,10 +114,10 @@ func callsIn(file *ast.File) (calls []sourceCall) {
 	return calls
 }
 
-// paramsOf returns the sorted names in a literal of Args. It also accepts nil.
+// paramsOf returns the sorted names in a literal of namedArgs. It also accepts nil.
 func paramsOf(e ast.Expr) (params []string, ok bool) {
 	list, ok := e.(*ast.CompositeLit)
-	if !ok || nameOf(list.Type) != "Args" {
+	if !ok || nameOf(list.Type) != "namedArgs" {
 		return nil, nameOf(e) == "nil"
 	}
 	for _, arg := range list.Elts {

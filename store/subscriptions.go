@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 )
 
@@ -47,7 +48,7 @@ func (db *DB) Subscribe(ctx context.Context, queues []int64, group string, s Sub
 		queues = []int64{} // a nil slice would be NULL
 	}
 	slot, id := s.Kafka.params()
-	return only(Query[[]GroupKind](ctx, db, subscribeSQL, Args{
+	return only(query[[]GroupKind](ctx, db, subscribeSQL, namedArgs{
 		{"queues", queues},
 		{"group", group},
 		{"from", from},
@@ -88,7 +89,7 @@ func (db *DB) CheckSubscriptions(ctx context.Context, checks []SubscriptionCheck
 	}
 	var kinds []GroupKind
 	var remembered []bool
-	at, err = only(queryRows(ctx, db, subscriptionCheckSQL, Args{
+	at, err = only(queryRows(ctx, db, subscriptionCheckSQL, namedArgs{
 		{"queues", queues}, {"groups", groups}, {"stated", stated}, {"waiting", waiting}, {"names", names}, {"namespaces", namespaces}, {"tasks", tasks},
 	}, func(row pgx.CollectableRow) (at time.Time, err error) {
 		err = row.Scan(&at, &kinds, &remembered)
@@ -111,5 +112,80 @@ func (db *DB) CheckSubscriptions(ctx context.Context, checks []SubscriptionCheck
 // messages, and its first pop decides its order.
 func (db *DB) AddGroup(ctx context.Context, g GroupQueue, kafka *KafkaGroup) (GroupKind, error) {
 	slot, id := kafka.params()
-	return only(Query[GroupKind](ctx, db, groupAddSQL, Args{{"queue", g.Queue}, {"group", g.Group}, {"slot", slot}, {"id", id}}))
+	return only(query[GroupKind](ctx, db, groupAddSQL, namedArgs{{"queue", g.Queue}, {"group", g.Group}, {"slot", slot}, {"id", id}}))
+}
+
+// CountMisorderedGroups counts the groups of a queue that do not read it in the given order.
+func (db *DB) CountMisorderedGroups(ctx context.Context, queue int64, unordered, byKey bool) (int64, error) {
+	return only(query[int64](ctx, db, misorderedGroupsSQL, namedArgs{{"queue", queue}, {"unordered", unordered}, {"key_order", byKey}}))
+}
+
+// HasKafkaReaders reports whether a share group or a Kafka consumer group has read a queue.
+func (db *DB) HasKafkaReaders(ctx context.Context, queue int64) (bool, error) {
+	return only(query[bool](ctx, db, queueHasKafkaReadersSQL, namedArgs{{"queue", queue}}))
+}
+
+// GroupsByKey returns the groups that keep order by key in the queues.
+func (db *DB) GroupsByKey(ctx context.Context, queues []int64) ([]GroupQueue, error) {
+	return query[GroupQueue](ctx, db, groupsByKeySQL, namedArgs{{"queues", queues}})
+}
+
+// GroupsWithoutConsumer returns the groups of the queues that no consumer has used yet.
+func (db *DB) GroupsWithoutConsumer(ctx context.Context, queues []int64) ([]GroupQueue, error) {
+	return query[GroupQueue](ctx, db, groupsWithoutConsumerSQL, namedArgs{{"queues", queues}})
+}
+
+// GroupsOverHTTP returns the groups for which HTTP workers have popped.
+func (db *DB) GroupsOverHTTP(ctx context.Context) ([]GroupQueue, error) {
+	return query[GroupQueue](ctx, db, groupsOverHTTPSQL, nil)
+}
+
+// SubscribeKafkaGroup records that a Kafka consumer group reads the queues.
+func (db *DB) SubscribeKafkaGroup(ctx context.Context, group string, queues []int64) error {
+	_, err := query[struct{}](ctx, db, kafkaSubscribeSQL, namedArgs{{"group", group}, {"queues", queues}})
+	return err
+}
+
+// RecordStarts stores where a group starts in a page of the partitions that follow after. It returns the page's last partition,
+// or 0 after the last page.
+func (db *DB) RecordStarts(ctx context.Context, group string, after int64) (int64, error) {
+	return only(query[int64](ctx, db, startsRecordSQL, namedArgs{{"group", group}, {"after", after}}))
+}
+
+// Conversion holds the parameters of group_convert. That function's SQL file describes them.
+type Conversion struct {
+	Call                      uuid.UUID
+	Queue                     int64
+	Group                     string
+	Slot                      int
+	ID                        []byte
+	Rows, Begun               int
+	Pause, KeepOwnOrder       bool
+	Epoch                     int32
+	Partitions, Offsets, Keys []int64
+}
+
+// Converted is the result of group_convert.
+type Converted struct {
+	Verdict string
+	Jobs    [][2]int64 // whose keys the call needs: partition and offset, ascending
+}
+
+// ConvertGroup gives a group the order of its queue, in one commit.
+func (db *DB) ConvertGroup(ctx context.Context, c *Conversion) (Converted, error) {
+	return only(query[Converted](ctx, db, groupConvertSQL, namedArgs{
+		{"call", c.Call},
+		{"queue", c.Queue},
+		{"group", c.Group},
+		{"slot", c.Slot},
+		{"id", c.ID},
+		{"rows", c.Rows},
+		{"begun", c.Begun},
+		{"pause", c.Pause},
+		{"keep_own", c.KeepOwnOrder},
+		{"epoch", c.Epoch},
+		{"partitions", c.Partitions},
+		{"offsets", c.Offsets},
+		{"keys", c.Keys},
+	}))
 }

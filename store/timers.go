@@ -69,7 +69,7 @@ func (db *DB) Timers(ctx context.Context, call uuid.UUID, ops []TimerOp) ([]Time
 	if err != nil {
 		return nil, fmt.Errorf("timers: %w", err)
 	}
-	response, err := only(Query[[]byte](ctx, db, timersCallSQL, Args{{"call", call}, {"ops", text}, {"deadline", deadlineOf(ctx, text)}}))
+	response, err := only(query[[]byte](ctx, db, timersCallSQL, namedArgs{{"call", call}, {"ops", text}, {"deadline", deadlineOf(ctx, text)}}))
 	if err != nil {
 		return nil, err
 	}
@@ -123,7 +123,7 @@ type TimerQuery struct {
 // FindDueTimers lists the matching timers that are next to fire. It omits the timers that an open
 // transaction has cancelled or replaced.
 func (db *DB) FindDueTimers(ctx context.Context, q TimerQuery) ([]DueTimer, error) {
-	return queryRows(ctx, db, timersDueSQL, Args{
+	return queryRows(ctx, db, timersDueSQL, namedArgs{
 		{"since_ms", orNull(q.Since.Milliseconds())},
 		{"limit", q.RowsMax},
 		{"queues", append([]string{}, q.Queues...)},
@@ -254,7 +254,7 @@ func fireArgs(timers []FiringTimer, epoch int32, wait time.Duration) []any {
 			spanSeg, spanFrom, spanTo = append(spanSeg, int32(i+1)), append(spanFrom, sp.From), append(spanTo, sp.To)
 		}
 	}
-	return timersFireSQL.bind(Args{
+	return timersFireSQL.bind(namedArgs{
 		{"queue", queue},
 		{"key", key},
 		{"hi", hi},
@@ -300,7 +300,7 @@ type TimerDelay struct {
 // DelayTimers postpones timers whose messages cannot be stored, and records the reasons. It skips
 // a timer that is locked or has been rescheduled.
 func (db *DB) DelayTimers(ctx context.Context, delays []TimerDelay) error {
-	_, err := Query[struct{}](ctx, db, timerDelaySQL, Args{
+	_, err := query[struct{}](ctx, db, timerDelaySQL, namedArgs{
 		{"queues", column(delays, func(d *TimerDelay) string { return d.Timer.Queue })},
 		{"keys", column(delays, func(d *TimerDelay) string { return d.Timer.Key })},
 		{"id_hi", column(delays, func(d *TimerDelay) int64 { return d.Timer.IDHi })},
@@ -320,7 +320,7 @@ func (db *DB) RecordTimerFailure(ctx context.Context, timers []DueTimer, why str
 	for _, t := range timers {
 		queue, keys, ids = t.Queue, append(keys, t.Key), append(ids, t.IDLo)
 	}
-	_, err := Query[struct{}](ctx, db, timersFailedSQL, Args{{"queue", queue}, {"keys", keys}, {"ids", ids}, {"error", why}})
+	_, err := query[struct{}](ctx, db, timersFailedSQL, namedArgs{{"queue", queue}, {"keys", keys}, {"ids", ids}, {"error", why}})
 	return err
 }
 
@@ -348,17 +348,17 @@ func scanTimerRow(row pgx.CollectableRow) (t TimerRow, err error) {
 
 // Timer returns one timer, or ErrNotFound.
 func (db *DB) Timer(ctx context.Context, queue, key string) (TimerRow, error) {
-	return only(queryRows(ctx, db, timerFindSQL, Args{{"queue", queue}, {"key", key}}, scanTimerRow))
+	return only(queryRows(ctx, db, timerFindSQL, namedArgs{{"queue", queue}, {"key", key}}, scanTimerRow))
 }
 
 // ListTimers lists up to rowsMax timers of a queue with keys above after, in key order.
 func (db *DB) ListTimers(ctx context.Context, queue, after string, rowsMax int) ([]TimerRow, error) {
-	return queryRows(ctx, db, timerListSQL, Args{{"queue", queue}, {"after", after}, {"limit", rowsMax}}, scanTimerRow)
+	return queryRows(ctx, db, timerListSQL, namedArgs{{"queue", queue}, {"after", after}, {"limit", rowsMax}}, scanTimerRow)
 }
 
 // ListFailingTimers is ListTimers for the timers with a failed attempt.
 func (db *DB) ListFailingTimers(ctx context.Context, queue, after string, rowsMax int) ([]TimerRow, error) {
-	return queryRows(ctx, db, timerListFailingSQL, Args{{"queue", queue}, {"after", after}, {"limit", rowsMax}}, scanTimerRow)
+	return queryRows(ctx, db, timerListFailingSQL, namedArgs{{"queue", queue}, {"after", after}, {"limit", rowsMax}}, scanTimerRow)
 }
 
 // timerTotalsCounted limits the timers that TimerTotals reads.
@@ -373,13 +373,13 @@ type TimerTotals struct {
 
 // TimerTotals returns the totals of all timers. Its cost does not grow with their number.
 func (db *DB) TimerTotals(ctx context.Context) (TimerTotals, error) {
-	return only(Query[TimerTotals](ctx, db, timerTotalsSQL, Args{{"count_max", timerTotalsCounted}}))
+	return only(query[TimerTotals](ctx, db, timerTotalsSQL, namedArgs{{"count_max", timerTotalsCounted}}))
 }
 
 // TimerQueues returns the names of up to rowsMax queues that have timers, in order, starting
 // with the first name above after.
 func (db *DB) TimerQueues(ctx context.Context, after string, rowsMax int) ([]string, error) {
-	return Query[string](ctx, db, timerQueuesSQL, Args{{"limit", rowsMax}, {"after", after}})
+	return query[string](ctx, db, timerQueuesSQL, namedArgs{{"limit", rowsMax}, {"after", after}})
 }
 
 // TimerCount is the number of timers of a queue.
@@ -391,5 +391,63 @@ type TimerCount struct {
 
 // CountTimers counts up to countMax timers of each queue.
 func (db *DB) CountTimers(ctx context.Context, queues []string, countMax int) ([]TimerCount, error) {
-	return queryRows(ctx, db, timerCountsSQL, Args{{"queues", queues}, {"count_max", countMax}}, pgx.RowToStructByPos[TimerCount])
+	return queryRows(ctx, db, timerCountsSQL, namedArgs{{"queues", queues}, {"count_max", countMax}}, pgx.RowToStructByPos[TimerCount])
+}
+
+// FoundTimer is a result of FindTimers.
+type FoundTimer struct {
+	Key       string
+	DeliverAt time.Time
+	HasID     bool // otherwise it was found by its key
+}
+
+// FindTimers returns up to limit timers whose message will have an id, and the timer that has the key, unless that is nil.
+// Unless partition is empty, the former leave out the timers that name another partition.
+func (db *DB) FindTimers(ctx context.Context, queue, partition string, id []byte, key *string, limit int) ([]FoundTimer, error) {
+	return query[FoundTimer](ctx, db, timerByIDSQL, namedArgs{
+		{"queue", queue}, {"id", id}, {"key", key}, {"partition", partition}, {"limit", limit},
+	})
+}
+
+// RemainingTimers returns those of the keys whose timers still exist.
+func (db *DB) RemainingTimers(ctx context.Context, queue string, keys []string) ([]string, error) {
+	return query[string](ctx, db, timersRemainingSQL, namedArgs{{"queue", queue}, {"keys", keys}})
+}
+
+// TimerPosition is a place in the firing order of a queue.
+type TimerPosition struct {
+	Due time.Time
+	Key string
+}
+
+// TimerSkip selects up to Limit due timers that directly follow a position, for as long as they have a partition name and,
+// unless that is nil, a record key.
+type TimerSkip struct {
+	Queue     string
+	After     TimerPosition
+	Partition *string
+	RecordKey []byte
+	Limit     int
+}
+
+// SkipTimers returns the position of the last selected timer. It returns q.After if there is none, and with an error.
+func (db *DB) SkipTimers(ctx context.Context, q TimerSkip) (TimerPosition, error) {
+	rows, err := query[TimerPosition](ctx, db, timersSkipSQL, namedArgs{
+		{"queue", q.Queue},
+		{"after", q.After.Due},
+		{"after_key", q.After.Key},
+		{"partition", q.Partition},
+		{"record_key", q.RecordKey},
+		{"limit", q.Limit},
+	})
+	if len(rows) == 0 {
+		return q.After, err
+	}
+	return rows[0], nil
+}
+
+// TimerClocks returns, for each timer, the time after which a new cron expression starts. That is now, or the timer's last firing if
+// the clock has gone back since.
+func (db *DB) TimerClocks(ctx context.Context, queues, keys []string) ([]time.Time, error) {
+	return query[time.Time](ctx, db, timerClocksSQL, namedArgs{{"queues", queues}, {"keys", keys}})
 }

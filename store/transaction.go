@@ -132,7 +132,7 @@ func transactionArgs(call uuid.UUID, repeat bool, tx *Transaction, epoch int32, 
 			return nil, err
 		}
 	}
-	return transactionSQL.bind(segmentArgs(tx.Segments, epoch, join(dataOf(tx.Segments)).b, Args{
+	return transactionSQL.bind(segmentArgs(tx.Segments, epoch, join(dataOf(tx.Segments)).b, namedArgs{
 		{"call", call},
 		{"repeat", repeat},
 		{"kv", texts[0]},

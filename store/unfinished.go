@@ -79,7 +79,7 @@ func (db *DB) ScanUnfinished(ctx context.Context, selections []Selection, from [
 		}
 		return none, nil
 	}
-	_, epoch, err := queryWithEpoch(ctx, db, unfinishedScanSQL, Args{
+	_, epoch, err := queryWithEpoch(ctx, db, unfinishedScanSQL, namedArgs{
 		{"queues", column(selections, func(s *Selection) int64 { return s.Queue })},
 		{"groups", column(selections, func(s *Selection) string { return s.Group })},
 		{"names", column(selections, func(s *Selection) string { return s.Partition })},
@@ -121,4 +121,17 @@ func (c ScanCursor) after(s *scanState, epoch int32) (next ScanCursor, more bool
 		next.scanFrom.Valid = false
 	}
 	return next, s.due.at.Valid || s.scanFrom.Valid || s.moreEntries.Bool && s.xact.Int64 < next.nextXact
+}
+
+// Claimable is a partition in which a group has messages to claim after WaitMs.
+type Claimable struct{ Partition, WaitMs, LogEnd int64 }
+
+// UnfinishedAmong returns those of the partitions that a group could claim, now or later.
+func (db *DB) UnfinishedAmong(ctx context.Context, group string, partitions []int64) ([]Claimable, error) {
+	return query[Claimable](ctx, db, unfinishedAmongSQL, namedArgs{{"group", group}, {"partitions", partitions}})
+}
+
+// OrderByLastService returns the indexes of partitions, starting with the partition that has served the group least recently.
+func (db *DB) OrderByLastService(ctx context.Context, group string, partitions []int64) ([]int, error) {
+	return query[int](ctx, db, partitionsByLastServiceSQL, namedArgs{{"group", group}, {"partitions", partitions}})
 }

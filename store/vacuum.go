@@ -39,7 +39,7 @@ func (db *DB) vacuumAfterRewrite(ctx context.Context, n int64) {
 	if total/rewriteCheckBytes == (total-n)/rewriteCheckBytes {
 		return
 	}
-	size, err := only(Query[int64](ctx, db, logSizeSQL, nil))
+	size, err := only(query[int64](ctx, db, logSizeSQL, nil))
 	if err != nil || total < size/rewriteShare {
 		return
 	}

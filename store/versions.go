@@ -95,7 +95,7 @@ func (db *DB) checkVersions(ctx context.Context, conn *pgx.Conn) error {
 		return err
 	}
 	db.cacheLevel(before, v.level)
-	if _, err := conn.Exec(ctx, featureLevelDeclareSQL.text, featureLevelDeclareSQL.bind(Args{{"level", db.cfg.supportedLevel()}})...); err != nil {
+	if _, err := conn.Exec(ctx, featureLevelDeclareSQL.text, featureLevelDeclareSQL.bind(namedArgs{{"level", db.cfg.supportedLevel()}})...); err != nil {
 		return fmt.Errorf("declare feature level: %w", err)
 	}
 	return nil

@@ -35,7 +35,7 @@ func (db *DB) ReadWindow(ctx context.Context, partition int64, seconds int32, af
 	var w Window
 	err := db.long(ctx, "read dedup window", windowReadTimeout, func(ctx context.Context, conn *pgx.Conn) error {
 		w.Epoch = incarnationOf(conn).Epoch
-		rows, err := conn.Query(ctx, windowReadSQL.text, windowReadSQL.bind(Args{{"partition", partition}, {"seconds", seconds}, {"after", after}})...)
+		rows, err := conn.Query(ctx, windowReadSQL.text, windowReadSQL.bind(namedArgs{{"partition", partition}, {"seconds", seconds}, {"after", after}})...)
 		if err == nil {
 			err = w.collect(rows, row)
 		}

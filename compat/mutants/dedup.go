@@ -39,7 +39,7 @@ func init() {
 	add("a batch of duplicates opens the transaction", "TestFirstBatchOfOnlyDuplicates", appendSQL, "<> '' AND p_part_records[k] > 0 THEN", "<> '' THEN")
 	add("no deadlock is found", deadlock, waits, "verdicts[k] := c_deadlock;", "")
 	add("the loser takes its id again", deadlock, waits, "WHERE x.queue_id = p_queue AND", "WHERE false AND")
-	add("a loser commits without its held records", "TestLoserOfADeadlockCanLearn", writer+"held.go", "err == nil && len(rows) > 0", "err == nil || len(rows) > 0")
+	add("a loser commits without its held records", "TestLoserOfADeadlockCanLearn", writer+"held.go", "err == nil && dropped", "err == nil || dropped")
 	add("a later segment overtakes a held id", "TestHeldIDKeepsTheOrder", writer+"held.go", "e.next.behindHeld = true", "")
 	add("a timer overtakes a claimed one", "TestTimerDoesNotOvertake", "timers_fire.sql", "CONTINUE WHEN p_partition[s] = v_left;", "")
 	add("a timer overtakes a held one", "TestSQLAndTimersWait", "timers_fire.sql", "v_locked := array_remove(v_locked, p_partition[s]);", "")

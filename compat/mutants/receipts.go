@@ -27,7 +27,7 @@ func init() {
 	add("a table lock outlasts the read", engine, completing, propose, "RAISE SQLSTATE 'QJ000';", "")
 	add("an id stays taken", engine, completing, "messages_finished.sql", "WHEN v_receipts AND", "WHEN false AND")
 	add("a late ack settles another copy", engine, completing, "receipts_complete.sql", "WHERE e.holder IS NOT NULL", "WHERE false")
-	add("the sweep misses a late commit", engine, completing, "queen/internal/jobs/receipts_sweep.go", `{"running", from.Running}`, `{"running", from.Running[:0]}`)
+	add("the sweep misses a late commit", engine, completing, "store/receipts.go", `{"running", after.Running}`, `{"running", after.Running[:0]}`)
 	add("a dead letter stays", engine, completing, "receipts_complete.sql", "IF v_letters <> '{}' THEN", "IF false THEN")
 	add("an old snapshot is accepted", engine, operations, probes, "IF clock_timestamp() - v_as_of > c_age_max THEN", "IF false THEN")
 	add("a receipt is deleted early", engine, operations, "receipts_purge.sql", "interval '15 minutes'", "interval '10 minutes'")

@@ -17,7 +17,7 @@ func init() {
 	add("a restart allows another tenth", blackbox, "TestFilesOutgrowTheLimitOnlyALittleWhenFreeSpaceIsInAnotherTable", dir+"measure.go", "g.base = stored", "_ = stored")
 	add("timers count once", blackbox, "TestTimersLeaveSpaceForTheirMessages", dir+"estimate.go", "copies, u.pending = 2,", "copies, u.pending = 1,")
 	add("several runaways take the rest", blackbox, "TestSeveralRunawaysLeaveSpaceForSmallQueues", dir+"policy.go", "free < limit/r.reserve", "false")
-	add("SQL clients are refused late", blackbox, "TestSQLClientsAreLimitedByQueueAndWithoutABroker", dir+"measure.go", "g.last.all, g.last.sql,", "g.last.all, nil,")
+	add("SQL clients are refused late", blackbox, "TestSQLClientsAreLimitedByQueueAndWithoutABroker", dir+"measure.go", "RefusedQueues: g.last.sql,", "RefusedQueues: nil,")
 	add("a failed sample is not repeated", blackbox, "TestSamplesResumeAfterALock", dir+"measure.go", "(g.sampleTook-time.Second)*rests", "time.Hour*rests")
 	add("writes wait for the first samples", blackbox, "TestAStartingBrokerWritesBeforeItHasSampledTheTables", dir+"measure.go", "first != nil {", "false {")
 	add("a start admits a refused queue", blackbox, "TestAStartingBrokerAwaitsItsSamplesNearTheLimit", dir+"measure.go", "if u.short(g.limit) {", "if false {")

@@ -13,7 +13,7 @@ func init() {
 	add("a replay checks without locks", consume, meaning, "dead_letters_replay.sql", "IF p_hashes IS NOT NULL", "IF false")
 	add("a purged job's delay stays", consume, meaning, "store/schema/0062_held_jobs.sql", "x.not_before > now()", "false")
 	add("a cancel has no outcome", model, "TestJobCommandsFollow", "job_cancel.sql", "IF r.was IN (", "IF false AND r.was IN (")
-	add("a job is searched before the outbox", consume, meaning, "queen/internal/outbox/lookup.go", "len(rows) == 0", "len(rows) >= 0")
+	add("a job is searched before the outbox", consume, meaning, "queen/internal/outbox/lookup.go", "ErrNotFound) {\n\t\t\treturn nil", "ErrNotFound) || err == nil {\n\t\t\treturn nil")
 	add("a mirror's ids count as indexed", "./queen/internal/blackbox/write", "TestMirroredRecordIsFound", "ids_indexed_from.sql", "GREATEST(p_txns_start,", "LEAST(p_txns_start,")
 	add("a seek makes an HTTP group", consume, protocol, "subscriptions_add.sql", "THEN 'http' ELSE 'none' END", "THEN 'http' ELSE 'http' END")
 	add("a Kafka group holds ids", consume, protocol, "group_positions.sql", " AND x.protocol <> 'kafka'", "")

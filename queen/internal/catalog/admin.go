@@ -161,11 +161,11 @@ func (adm *Admin) Inbound(ctx context.Context, name string) (queentype.Inbound, 
 	if err := queentype.ValidateName("queue", name); err != nil {
 		return queentype.Inbound{}, err
 	}
-	rows, err := store.Query[queentype.Inbound](ctx, adm.db, store.QueueInboundSQL, store.Args{{"queue", name}, {"limit", queentype.InboundCountMax}})
+	counts, err := adm.db.CountInbound(ctx, name, queentype.InboundCountMax)
 	if err != nil {
 		return queentype.Inbound{}, dbcall.Wrap("count timers and outbox rows", err)
 	}
-	return rows[0], nil
+	return queentype.Inbound(counts), nil
 }
 
 // DeleteQueue deletes the queue's timers and outbox rows, and frees the name. The other rows are removed in the background. It works

@@ -103,13 +103,13 @@ func (adm *Admin) checkOrder(ctx context.Context, t *target, p *queentype.Option
 		return nil
 	}
 	unordered, byKey := orderRow(order)
-	counts, err := store.Query[int64](ctx, adm.db, store.MisorderedGroupsSQL, store.Args{{"queue", t.Queue.ID}, {"unordered", unordered}, {"key_order", byKey}})
-	if err != nil || counts[0] == 0 {
+	count, err := adm.db.CountMisorderedGroups(ctx, t.Queue.ID, unordered, byKey)
+	if err != nil || count == 0 {
 		return dbcall.Wrap("check the order of the queue's groups", err)
 	}
 	groups := "a group that does"
-	if counts[0] > 1 {
-		groups = fmt.Sprint(counts[0], " groups that do")
+	if count > 1 {
+		groups = fmt.Sprint(count, " groups that do")
 	}
 	q := describeRow(t.Queue)
 	return fmt.Errorf("%w: %q has %s not read it with order=%s, so nothing was changed. To convert the queue and its groups, which keep their positions, run: %s",
@@ -128,12 +128,6 @@ type target struct {
 	converts    bool              // a declaration takes over a queue that nobody has configured
 	declared    map[string]string // the new value of Queue.Declared; nil unless the change is a declaration
 	checksOrder bool              // the groups must have the new order
-}
-
-// foundTarget is a row of store.QueueToConfigureSQL.
-type foundTarget struct {
-	Queue               store.QueueRow
-	Unused, ReadByKafka bool
 }
 
 func (t *target) existsError() error {
@@ -167,17 +161,17 @@ func (t *target) intentAfter(p *queentype.OptionsPatch) store.Intent {
 
 // findTarget reads a queue from PostgreSQL, and checks that it exists or is new if p requires that.
 func (adm *Admin) findTarget(ctx context.Context, name string, p *queentype.OptionsPatch) (target, error) {
-	rows, err := store.Query[foundTarget](ctx, adm.db, store.QueueToConfigureSQL, store.Args{{"name", name}, {"topic", autoCreatedOptions()}})
-	switch {
+	found, err := adm.db.QueueToConfigure(ctx, name, autoCreatedOptions())
+	switch missing := errors.Is(err, store.ErrNotFound); {
+	case missing && p.Existing:
+		return target{}, UnknownQueueError(queentype.QueueRef{Name: name})
+	case missing:
+		return target{Queue: store.QueueRow{Name: name, QueueOptions: store.DefaultQueueOptions()}}, nil
 	case err != nil:
 		return target{}, dbcall.Wrap("look up queue", err)
-	case len(rows) == 0 && p.Existing:
-		return target{}, UnknownQueueError(queentype.QueueRef{Name: name})
-	case len(rows) == 0:
-		return target{Queue: store.QueueRow{Name: name, QueueOptions: store.DefaultQueueOptions()}}, nil
 	}
 	// A request that cannot create a queue means the topic.
-	t := target{Queue: rows[0].Queue, Unused: rows[0].Unused && !p.Existing, ReadByKafka: rows[0].ReadByKafka}
+	t := target{Queue: found.Queue, Unused: found.Unused && !p.Existing, ReadByKafka: found.ReadByKafka}
 	switch {
 	case t.Unused:
 	case p.Declare:

@@ -92,11 +92,11 @@ func (adm *Admin) checkDeclaration(ctx context.Context, t *target, p *queentype.
 	case t.Queue.Intent != store.IntentUnstated, !expires && !namesAnything(p):
 		return nil
 	}
-	readByKafka, err := store.Query[bool](ctx, adm.db, store.QueueHasKafkaReadersSQL, store.Args{{"queue", q.ID}})
+	readByKafka, err := adm.db.HasKafkaReaders(ctx, q.ID)
 	switch {
 	case err != nil:
 		return dbcall.Wrap("list the queue's readers", err)
-	case q.Fixed && readByKafka[0]:
+	case q.Fixed && readByKafka:
 		return declarationConflict(&q, p, "is a topic that a Kafka group reads")
 	case q.Fixed && declared.DeleteIdlePartitionsSeconds > 0: // it would stop hashing keys, and so move them
 		return fmt.Errorf("%w: %q is a Kafka topic that is in use, so it keeps its partitions. Declare it without deleteIdlePartitionsSeconds, or declare another name",

@@ -141,14 +141,14 @@ func (k *KeyPlacer) update(ctx context.Context, q *Queue, change func(*Routing, 
 
 // save stores a placement unless the topic has changed since r, and reloads the topic.
 func (k *KeyPlacer) save(ctx context.Context, q *Queue, r *Routing, p placement) error {
-	var saved []bool
+	var saved bool
 	if err := k.cfg.Catalog.Retry(ctx, func(ctx context.Context) (err error) {
-		saved, err = store.Query[bool](ctx, k.cfg.DB, store.KeyPlacementSetSQL, store.Args{{"queue", q.ID}, {"version", r.version}, {"placement", p.row()}})
+		saved, err = k.cfg.DB.SetKeyPlacement(ctx, q.ID, r.version, p.row())
 		return err
 	}); err != nil {
 		return dbcall.Wrap("record the hash of keys", err)
 	}
-	if was := r.placed; saved[0] && p.stray.At != 0 && (p.stray.At-was.stray.At > int64(strayRenewedAfter.Seconds()) || was.stray.Hash == "") {
+	if was := r.placed; saved && p.stray.At != 0 && (p.stray.At-was.stray.At > int64(strayRenewedAfter.Seconds()) || was.stray.Hash == "") {
 		for _, d := range k.KeyDisagreements(ctx, q.ID) {
 			problem, fix := queentype.ExplainKeyDisagreement(&d)
 			k.cfg.Log.Warn("writers disagree on the partition of a key", "queue", d.Queue, "detail", problem, "fix", fix)
@@ -159,21 +159,17 @@ func (k *KeyPlacer) save(ctx context.Context, q *Queue, r *Routing, p placement)
 
 // KeyDependents returns the features of a queue that depend on the key, or none if they cannot be read.
 func (k *KeyPlacer) KeyDependents(ctx context.Context, queue int64) KeyDependents {
-	if rows := lookUp[KeyDependents](ctx, k.cfg.DB, store.KeyDependentsSQL, queue); len(rows) > 0 {
-		return rows[0]
-	}
-	return KeyDependents{}
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	found, _ := k.cfg.DB.KeyDependents(ctx, queue) // the store logs a failure
+	return KeyDependents(found)
 }
 
 // KeyDisagreements returns the disagreement of a topic's writers, or for 0 those of the first topics. It returns none if they
 // cannot be read.
 func (k *KeyPlacer) KeyDisagreements(ctx context.Context, queue int64) []store.KeyDisagreement {
-	return lookUp[store.KeyDisagreement](ctx, k.cfg.DB, store.KeyDisagreementsSQL, queue)
-}
-
-func lookUp[Row any](ctx context.Context, db *store.DB, query *store.Statement, queue int64) []Row {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	rows, _ := store.Query[Row](ctx, db, query, store.Args{{"queue", queue}}) // the store logs a failure
-	return rows
+	found, _ := k.cfg.DB.KeyDisagreements(ctx, queue) // the store logs a failure
+	return found
 }

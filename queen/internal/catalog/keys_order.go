@@ -8,7 +8,6 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/queentype"
-	"queenmq/store"
 )
 
 // strayForgottenAfter is how long a writer whose keys have strayed is expected to write again. key_disagreements has the same time.
@@ -43,13 +42,13 @@ func (k *KeyPlacer) checkKeyOrder(ctx context.Context, before *queentype.QueueOp
 		return nil
 	}
 	strayAt := time.Unix(p.stray.At, 0)
-	backlog, err := store.Query[bool](ctx, k.cfg.DB, store.QueueBacklogSQL, store.Args{{"queue", q.ID}, {"before", strayAt.Add(strayRenewedAfter)}})
+	backlog, err := k.cfg.DB.HasBacklog(ctx, q.ID, strayAt.Add(strayRenewedAfter))
 	if err != nil {
 		return dbcall.Wrap("read the lag", err)
 	}
 	placed := fmt.Sprintf("%s placed keys by %s and not by %s", p.stray.Writer, cmp.Or(p.stray.Hash, "another rule"), p.stray.Against)
 	switch {
-	case backlog[0]:
+	case backlog:
 		return fmt.Errorf("%w: order=key cannot hold in topic %q yet: %s, so a key's unfinished messages can be in two partitions. Stop the writers, "+
 			"let the groups finish the messages, or purge them if no group will read them, and then set order=key with the keyHash that all writers will use. With keyHash=any, keys are ordered only within each partition",
 			queentype.ErrInvalidConfig, after.Name, placed)

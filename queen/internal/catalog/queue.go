@@ -27,7 +27,7 @@ type Queue struct {
 	Routing    atomic.Pointer[Routing]         // replaced after the partitions that it counts are cached
 
 	// Outbox is from any earlier search for the queue's rows in the outbox, or nil.
-	Outbox atomic.Pointer[OutboxHorizon]
+	Outbox atomic.Pointer[store.OutboxHorizon]
 
 	mirroredAt atomic.Pointer[time.Time] // when a reload began that confirmed Desc.Mirrored
 
@@ -45,13 +45,6 @@ type Queue struct {
 	parts  []*Partition // the listed partitions, by number
 	byName map[string]*Partition
 	byID   map[int64]*Partition
-}
-
-// OutboxHorizon lists the transactions that can have rows for a queue in the outbox, now or later.
-type OutboxHorizon struct {
-	Epoch int32   // the database epoch of the transaction ids
-	Since int64   // this one and all later ones
-	Open  []int64 // and these
 }
 
 // listedMax is the number of an HTTP queue's partitions that a broker loads with the queue. It looks

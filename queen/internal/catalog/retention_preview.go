@@ -6,17 +6,11 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/queentype"
-	"queenmq/store"
 	"queenmq/store/delay"
 )
 
 // previewPartitions is the number of partitions in one query of a preview.
 const previewPartitions = 2000
-
-type previewPage struct {
-	Messages, Unfinished, Bytes int64
-	More                        bool
-}
 
 // PreviewRetention counts what retention would delete at once if a queue had other options. That is nothing if they
 // leave its retention as it is. Compaction is not counted.
@@ -28,13 +22,10 @@ func (adm *Admin) PreviewRetention(ctx context.Context, queue int64, before, aft
 	}
 	for from, more := 0, changes && queue != 0; more; from += previewPartitions {
 		delay.ReportProgress(ctx)
-		pages, err := store.Query[previewPage](ctx, adm.db, store.RetentionPreviewSQL, store.Args{
-			{"queue", queue}, {"options", options}, {"from", from}, {"below", from + previewPartitions},
-		})
+		page, err := adm.db.PreviewRetention(ctx, queue, options, from, from+previewPartitions)
 		if err != nil {
 			return queentype.Deletion{}, dbcall.Wrap("count what retention would delete", err)
 		}
-		page := pages[0]
 		d.Messages, d.Unfinished, d.Bytes, more = d.Messages+page.Messages, d.Unfinished+page.Unfinished, d.Bytes+page.Bytes, page.More
 	}
 	return d, nil

@@ -64,10 +64,7 @@ func (q *Queue) KnownWritten() bool {
 // been configured or written to. Otherwise a mere lookup would make every push with a partition name fail.
 func (c *Catalog) ConvertUnusedTopic(ctx context.Context, q *Queue, partition string) error {
 	if err := c.Retry(ctx, func(ctx context.Context) error {
-		_, err := store.Query[struct{}](ctx, c.db, store.TopicToQueueSQL, store.Args{
-			{"queue", q.ID}, {"name", partition}, {"topic", autoCreatedOptions()}, {"options", store.DefaultQueueOptions()},
-		})
-		return err
+		return c.db.ConvertUnusedTopic(ctx, q.ID, partition, autoCreatedOptions())
 	}); err != nil {
 		return dbcall.Wrap("turn an unused topic into a queue", err)
 	}

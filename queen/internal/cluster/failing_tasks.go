@@ -16,7 +16,7 @@ func (b *Registry) ReportTask(failing func() []store.FailingTask) task.Task {
 		if len(tasks) == 0 && !stored {
 			return nil
 		}
-		_, err := store.Query[struct{}](ctx, b.db, store.BrokerTasksReportSQL, store.Args{{"id", b.selfID()}, {"instance", b.cfg.Instance}, {"tasks", tasks}})
+		err := b.db.ReportFailingTasks(ctx, b.selfID(), b.cfg.Instance, tasks)
 		stored = len(tasks) > 0 || err != nil
 		return err
 	}}

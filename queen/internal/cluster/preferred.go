@@ -10,7 +10,6 @@ import (
 
 	"queenmq/queen/internal/health"
 	"queenmq/queen/queentype"
-	"queenmq/store"
 )
 
 // ForwardProtocol names the protocol of package forward, in TLS and in a broker's registration.
@@ -88,8 +87,5 @@ func HasMark(lease uuid.UUID, broker int32) bool {
 
 // SetForwarding stores this broker's Endpoints.Busy and Endpoints.Unreachable.
 func (b *Registry) SetForwarding(ctx context.Context, busy bool, unreachable []int32) error {
-	_, err := store.Query[struct{}](ctx, b.db, store.BrokerForwardingSQL, store.Args{
-		{"id", b.selfID()}, {"instance", b.cfg.Instance}, {"busy", busy}, {"unreachable", unreachable},
-	})
-	return err
+	return b.db.SetForwarding(ctx, b.selfID(), b.cfg.Instance, busy, unreachable)
 }

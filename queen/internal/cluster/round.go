@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"fmt"
 	"math"
 	"slices"
 	"time"
@@ -21,19 +20,6 @@ const (
 	// heartbeat expires.
 	stepTimeout = 3 * time.Second
 )
-
-// clockQuery has the arguments of the statement database_clock.
-type clockQuery struct {
-	Known  []uuid.UUID // this process, and those of the last membership
-	DeadMs int64
-}
-
-// reading is its result.
-type reading struct {
-	Now           time.Time
-	Registrations int64
-	Joined        bool // a dropped broker can return without registering again
-}
 
 // Task sends heartbeats and rebalances slots.
 func (b *Registry) Task() task.Task {
@@ -171,19 +157,16 @@ func (b *Registry) renew(ctx context.Context, timeout, commitTimeout time.Durati
 func (b *Registry) readClock(ctx context.Context, timeout time.Duration) (began, clock time.Time, err error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	query := clockQuery{Known: []uuid.UUID{b.cfg.Instance}, DeadMs: store.BrokerDeadAfter.Milliseconds()}
+	known := []uuid.UUID{b.cfg.Instance} // and the processes of the last membership
 	b.mu.RLock()
 	for _, r := range b.live {
-		query.Known = append(query.Known, r.Instance)
+		known = append(known, r.Instance)
 	}
 	b.mu.RUnlock()
 	began = time.Now()
-	rows, err := store.Query[reading](ctx, b.db, store.DatabaseClockSQL, store.Args{{"known", query.Known}, {"dead_ms", query.DeadMs}})
+	reading, err := b.db.ReadClock(ctx, known)
 	if err != nil {
 		return began, clock, err
-	}
-	if len(rows) == 0 {
-		return began, clock, fmt.Errorf("%w: the table cluster is empty", store.ErrSchemaDamaged)
 	}
 	roundTrip := time.Since(began)
 	b.health.Observe(func(f *health.Facts) {
@@ -192,21 +175,21 @@ func (b *Registry) readClock(ctx context.Context, timeout time.Duration) (began,
 			copy(f.RoundTrips[1:], f.RoundTrips[:])
 		}
 		f.RoundTrips[0] = roundTrip
-		if b.registrations != 0 && (b.registrations != rows[0].Registrations || rows[0].Joined) {
+		if b.registrations != 0 && (b.registrations != reading.Registrations || reading.Joined) {
 			f.Joined = began
 		}
 	})
-	b.registrations = rows[0].Registrations
+	b.registrations = reading.Registrations
 	if b.health.Now().StayOut {
 		err = health.ErrNoHeartbeat
 	}
-	return began, rows[0].Now, err
+	return began, reading.Now, err
 }
 
 // extend makes the heartbeat that has just committed count from now.
 func (b *Registry) extend(ctx context.Context) error {
-	ids, err := store.Query[int32](ctx, b.db, store.BrokerExtendSQL, store.Args{{"id", b.selfID()}, {"instance", b.cfg.Instance}})
-	if err == nil && len(ids) == 0 {
+	extended, err := b.db.ExtendHeartbeat(ctx, b.selfID(), b.cfg.Instance)
+	if err == nil && !extended {
 		return health.ErrNoHeartbeat // the next round takes another id
 	}
 	return err

@@ -18,14 +18,12 @@ func (b *Registry) EndStuckSessions(ctx context.Context) error {
 }
 
 func (b *Registry) endSessionsStuckFor(ctx context.Context, age time.Duration) error {
-	rows, err := store.Query[[]int32](ctx, b.db, store.StuckSessionsEndSQL, store.Args{
-		{"age_ms", age.Milliseconds()}, {"dead_ms", store.BrokerDeadAfter.Milliseconds()},
-	})
+	pids, err := b.db.EndStuckSessions(ctx, age)
 	if errors.Is(err, store.ErrDenied) {
 		return nil
 	}
-	if len(rows) > 0 && len(rows[0]) > 0 {
-		b.log.Warn("ended database sessions that held locks for a frozen or unreachable broker", "pids", rows[0])
+	if len(pids) > 0 {
+		b.log.Warn("ended database sessions that held locks for a frozen or unreachable broker", "pids", pids)
 	}
 	return err
 }

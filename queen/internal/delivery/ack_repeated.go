@@ -100,7 +100,7 @@ func (svc *Leases) endedResults(ctx context.Context, c *CursorAcks, offsets []in
 	if len(offsets) == 0 {
 		return nil
 	}
-	completed, err := store.Query[int64](ctx, svc.db, store.ReceiptsAmongSQL, store.Args{{"partition", c.Partition}, {"group", c.Group}, {"offsets", offsets}})
+	completed, err := svc.db.ReceiptsAmong(ctx, store.ShareKey{Partition: c.Partition, Group: c.Group}, offsets)
 	results := make(map[int64]error, len(offsets))
 	for _, o := range offsets {
 		results[o] = cmp.Or(dbcall.Wrap("ack", err), queentype.ErrJobCanceled)

@@ -221,19 +221,11 @@ func (svc *Leases) readLease(ctx context.Context, k ackKey) (leasedBatch, error)
 	return svc.leases.put(leaseKey{k.lease, k.partition}, append(msgs, replayed...)), nil
 }
 
-type (
-	offsetSpan struct{ First, Last int64 }
-)
-
 // awaitedRanges returns the ascending ranges of offsets for which a lease may still send acks. They include the jobs
 // that were canceled under it.
-func (svc *Leases) awaitedRanges(ctx context.Context, k ackKey) (ranges [][2]int64, _ error) {
+func (svc *Leases) awaitedRanges(ctx context.Context, k ackKey) ([][2]int64, error) {
 	if store.IsUnorderedLease(k.lease) {
 		return svc.db.LeasedRanges(ctx, k.group, k.partition, k.lease, true)
 	}
-	spans, err := store.Query[offsetSpan](ctx, svc.db, store.LeasedSpansSQL, store.Args{{"group", k.group}, {"partition", k.partition}, {"lease", k.lease}})
-	for _, s := range spans {
-		ranges = append(ranges, [2]int64{s.First, s.Last})
-	}
-	return ranges, err
+	return svc.db.OrderedLeaseRanges(ctx, k.group, k.partition, k.lease)
 }

@@ -9,23 +9,16 @@ import (
 	"queenmq/store"
 )
 
-// unfinishedPartition is a partition in which a group has messages to claim after WaitMs.
-type unfinishedPartition struct {
-	Partition, WaitMs, LogEnd int64
-}
-
 // checkPartitions finds out with one query which of an attempt's partitions have nothing to claim.
 func (svc *Leases) checkPartitions(ctx context.Context, p *pop) error {
 	defer svc.readySet.update(p.attempt.End)
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
 	defer cancel()
-	rows, err := store.Query[unfinishedPartition](ctx, svc.db, store.UnfinishedAmongSQL, store.Args{
-		{"group", p.set.key.group}, {"partitions", idsOf(p.attempt.Partitions)},
-	})
+	rows, err := svc.db.UnfinishedAmong(ctx, p.set.key.group, idsOf(p.attempt.Partitions))
 	if err != nil {
 		return dbcall.Wrap("scan for messages", err)
 	}
-	found := make(map[int64]unfinishedPartition, len(rows))
+	found := make(map[int64]store.Claimable, len(rows))
 	for _, row := range rows {
 		found[row.Partition] = row
 	}
@@ -47,7 +40,7 @@ func (svc *Leases) checkPartitions(ctx context.Context, p *pop) error {
 func (svc *Leases) sortByLastService(ctx context.Context, group string, parts []*catalog.Partition) ([]*catalog.Partition, error) {
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
 	defer cancel()
-	order, err := store.Query[int](ctx, svc.db, store.PartitionsByLastServiceSQL, store.Args{{"group", group}, {"partitions", idsOf(parts)}})
+	order, err := svc.db.OrderByLastService(ctx, group, idsOf(parts))
 	sorted := make([]*catalog.Partition, len(order))
 	for i, at := range order {
 		sorted[i] = parts[at]

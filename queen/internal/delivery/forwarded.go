@@ -66,7 +66,7 @@ func (svc *Leases) leaseID(p *pop, unordered bool) (id uuid.UUID) {
 // claim that was still in flight may commit later.
 func (svc *Leases) Abandon(ctx context.Context, ids LeaseIDs) {
 	undo := func(ctx context.Context) error {
-		leases, err := store.Query[uuid.UUID](ctx, svc.db, store.LeasesOfPopSQL, store.Args{{"first", []uuid.UUID{ids.Ordered, ids.Unordered}}})
+		leases, err := svc.db.LeasesOfPop(ctx, ids.Ordered, ids.Unordered)
 		for _, lease := range leases {
 			err = errors.Join(err, svc.undoCall(lease, nil)(ctx))
 		}

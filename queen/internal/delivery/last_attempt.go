@@ -6,7 +6,6 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/queentype"
-	"queenmq/store"
 )
 
 // markLastAttempts sets LastAttempt in the leased messages of a pop. The client's broker calls it, so it works whichever
@@ -39,7 +38,7 @@ func (svc *Leases) markLastAttempts(ctx context.Context, group string, batches [
 		return nil
 	}
 	err := svc.retrier.UntilKnown(ctx, func(ctx context.Context) error {
-		last, err := store.Query[int](ctx, svc.db, store.LastAttemptsSQL, store.Args{{"group", group}, {"partitions", partitions}, {"offsets", offsets}})
+		last, err := svc.db.LastAttempts(ctx, group, partitions, offsets)
 		for _, i := range last {
 			unsure[i].LastAttempt = true
 		}

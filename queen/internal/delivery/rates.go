@@ -60,7 +60,7 @@ func (svc *Leases) refundUnsent(ctx context.Context, group string, lease uuid.UU
 			continue
 		}
 		ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
-		_, err := store.Query[struct{}](ctx, svc.db, store.RatesRefundSQL, store.Args{{"lease", lease}, {"group", group}, {"partition", partition}, {"offsets", n}})
+		err := svc.db.RefundRates(ctx, lease, group, partition, n)
 		cancel()
 		if err != nil {
 			svc.log.Debug("offsets that were not delivered still count against a rate", "group", group, "error", err)

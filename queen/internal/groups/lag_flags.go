@@ -28,7 +28,7 @@ func (svc *LagCounter) groupFlags(ctx context.Context, queues []queentype.Queue)
 	if err != nil {
 		return nil, err
 	}
-	byKey, err := groupSet(store.Query[store.GroupQueue](ctx, svc.db, store.GroupsByKeySQL, store.Args{{"queues", ids}}))
+	byKey, err := groupSet(svc.db.GroupsByKey(ctx, ids))
 	return func(queue, group string, stored store.GroupKind) (store.GroupKind, bool, bool) {
 		if len(paused)+len(byKey)+len(pending) == 0 {
 			return stored, false, false
@@ -53,14 +53,14 @@ func (svc *LagCounter) pendingConversions(ctx context.Context, queues []queentyp
 	if unordered == nil {
 		return map[store.GroupQueue]bool{}, nil
 	}
-	return groupSet(store.Query[store.GroupQueue](ctx, svc.db, store.GroupsWithoutConsumerSQL, store.Args{{"queues", unordered}}))
+	return groupSet(svc.db.GroupsWithoutConsumer(ctx, unordered))
 }
 
 // markHTTPGroups records which groups of a count are read over HTTP. The queues must be sorted by name.
 func (svc *LagCounter) markHTTPGroups(ctx context.Context, queues []queentype.Queue, c *queentype.Count) error {
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
 	defer cancel()
-	byID, err := groupSet(store.Query[store.GroupQueue](ctx, svc.db, store.GroupsOverHTTPSQL, nil))
+	byID, err := groupSet(svc.db.GroupsOverHTTP(ctx))
 	byName := make(map[queentype.GroupQueue]bool, len(byID))
 	for _, g := range c.Groups {
 		if q, _ := queueNamed(queues, g.Queue); byID[store.GroupQueue{Queue: q.ID, Group: g.Group}] {

@@ -43,9 +43,7 @@ func (svc *LagCounter) GroupPositions(ctx context.Context, q queentype.Positions
 
 func (svc *LagCounter) waitingLoader(partition int64, group string) func(context.Context, int64, int64) ([]int64, error) {
 	return func(ctx context.Context, first, last int64) ([]int64, error) {
-		offsets, err := store.Query[int64](ctx, svc.db, store.ShareWaitingSQL, store.Args{
-			{"partition", partition}, {"group", cmp.Or(group, queentype.DefaultGroup)}, {"first", first}, {"last", last},
-		})
+		offsets, err := svc.db.WaitingRecords(ctx, store.ShareKey{Partition: partition, Group: cmp.Or(group, queentype.DefaultGroup)}, first, last)
 		return offsets, dbcall.Wrap("list lag", err)
 	}
 }

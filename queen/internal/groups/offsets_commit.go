@@ -168,8 +168,7 @@ func (svc *OffsetStore) SubscribeKafkaGroup(ctx context.Context, group string, r
 	if len(ids) == 0 {
 		return err
 	}
-	_, err = store.Query[struct{}](ctx, svc.db, store.KafkaSubscribeSQL, store.Args{{"group", group}, {"queues", ids}})
-	return dbcall.Wrap("subscribe group", err)
+	return dbcall.Wrap("subscribe group", svc.db.SubscribeKafkaGroup(ctx, group, ids))
 }
 
 // FetchOffsets returns a group's committed offsets, or all of them if refs is nil. A partition

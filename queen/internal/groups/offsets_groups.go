@@ -200,11 +200,11 @@ func (svc *OffsetStore) SetSubscription(ctx context.Context, group string, at ti
 		return err
 	}
 	for after := int64(-1); after != 0; delay.ReportProgress(ctx) {
-		last, err := store.Query[int64](ctx, svc.db, store.StartsRecordSQL, store.Args{{"group", name}, {"after", after}})
+		last, err := svc.db.RecordStarts(ctx, name, after)
 		if err != nil {
 			return dbcall.Wrap("set subscription", err)
 		}
-		after = last[0]
+		after = last
 	}
 	queues, err := svc.db.SetSubscription(ctx, name, at)
 	if err != nil {

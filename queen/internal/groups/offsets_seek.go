@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"time"
 
 	"queenmq/queen/internal/catalog"
 	"queenmq/queen/internal/cluster"
@@ -168,30 +167,13 @@ type target struct {
 	emptied bool // all messages of the partition were deleted
 }
 
-type effectsQuery struct {
-	Group      string
-	Partitions []int64
-	Offsets    []int64
-	Time       *time.Time
-}
-
-type effect struct {
-	Skipped int64
-	Gone    bool
-}
-
 // apply returns the result of the seek for each target, and moves the group there unless the seek is a dry run.
 func (s seek) apply(ctx context.Context, targets []target) ([]queentype.Sought, error) {
-	query, moves := effectsQuery{Group: s.group}, make([]move, len(targets))
-	if !s.to.Time.IsZero() {
-		query.Time = &s.to.Time
-	}
+	partitions, offsets, moves := make([]int64, len(targets)), make([]int64, len(targets)), make([]move, len(targets))
 	for i, t := range targets {
-		query.Partitions, query.Offsets, moves[i] = append(query.Partitions, t.to.ID), append(query.Offsets, t.row.Offset), t.move
+		partitions[i], offsets[i], moves[i] = t.to.ID, t.row.Offset, t.move
 	}
-	effects, err := store.Query[effect](ctx, s.db, store.SeekEffectsSQL, store.Args{
-		{"group", query.Group}, {"partitions", query.Partitions}, {"offsets", query.Offsets}, {"time", query.Time},
-	})
+	effects, err := s.db.SeekEffects(ctx, s.group, partitions, offsets, s.to.Time)
 	if err != nil {
 		return nil, dbcall.Wrap("seek", err)
 	}
@@ -208,21 +190,15 @@ func (s seek) apply(ctx context.Context, targets []target) ([]queentype.Sought, 
 	return s.store(ctx, moves, out)
 }
 
-type seekBacklogs struct {
-	Partitions []int64
-	Groups     []string
-	Before     []int64
-}
-
 // skipBacklogs skips records below the targets that wait for their keys, if they are too many for the commit of the seek.
 func (s seek) skipBacklogs(ctx context.Context, moves []move) error {
-	var b seekBacklogs
+	var partitions, before []int64
 	for _, m := range moves {
-		b.Partitions, b.Groups, b.Before = append(b.Partitions, m.row.Partition), append(b.Groups, s.group), append(b.Before, m.row.Offset)
+		partitions, before = append(partitions, m.row.Partition), append(before, m.row.Offset)
 	}
 	for {
-		more, err := store.Query[bool](ctx, s.db, store.KeysBacklogDropSQL, store.Args{{"partitions", b.Partitions}, {"groups", b.Groups}, {"before", b.Before}})
-		if err != nil || !more[0] {
+		more, err := s.db.DropKeyBacklogs(ctx, s.group, partitions, before)
+		if err != nil || !more {
 			return dbcall.Wrap("seek", err)
 		}
 		delay.ReportProgress(ctx)

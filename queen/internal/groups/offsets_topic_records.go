@@ -26,23 +26,6 @@ type page struct {
 	First, End []int
 }
 
-type offsetRow struct {
-	Queue       int64
-	Number      int32
-	GroupName   string
-	Committed   int64
-	LeaderEpoch int32
-	Metadata    []byte
-	CommittedMs int64
-	HTTPLags    bool
-}
-
-type groupRow struct {
-	GroupID []byte
-	Keys    []int64
-	Vals    [][]byte
-}
-
 // eachRecord calls f with each record that describes the current state: the offsets, and then the groups.
 func (svc *OffsetsTopic) eachRecord(ctx context.Context, l *offsetsListener, f func(key, value []byte, repeat bool) error) error {
 	queues, err := svc.cfg.Catalog.AllQueues(ctx)
@@ -52,7 +35,7 @@ func (svc *OffsetsTopic) eachRecord(ctx context.Context, l *offsetsListener, f f
 	names, pages := paginate(queues, l.Lists)
 	groups := map[string]map[int64][]byte{} // with their stored records, if they have any
 	for _, p := range pages {
-		rows, err := store.Query[offsetRow](ctx, svc.cfg.DB, store.OffsetsTopicOffsetsSQL, store.Args{{"queue", p.Queue}, {"first", p.First}, {"end", p.End}})
+		rows, err := svc.cfg.DB.OffsetsTopicOffsets(ctx, p.Queue, p.First, p.End)
 		if err != nil {
 			return dbcall.Wrap("list offsets", err)
 		}
@@ -67,7 +50,7 @@ func (svc *OffsetsTopic) eachRecord(ctx context.Context, l *offsetsListener, f f
 			}
 		}
 	}
-	rows, err := store.Query[groupRow](ctx, svc.cfg.DB, store.OffsetsTopicGroupsSQL, nil)
+	rows, err := svc.cfg.DB.AllGroupRecords(ctx)
 	if err != nil {
 		return dbcall.Wrap("list groups", err)
 	}
@@ -113,7 +96,7 @@ func offsetKey(group, topic string, partition int32) []byte {
 	return binary.BigEndian.AppendUint32(key, uint32(partition))
 }
 
-func offsetValue(r *offsetRow) []byte {
+func offsetValue(r *store.GroupOffset) []byte {
 	value := binary.BigEndian.AppendUint64([]byte{0, offsetValueVersion}, uint64(r.Committed))
 	value = binary.BigEndian.AppendUint32(value, uint32(r.LeaderEpoch))
 	return binary.BigEndian.AppendUint64(appendString(value, string(r.Metadata)), uint64(r.CommittedMs))

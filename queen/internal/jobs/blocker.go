@@ -14,9 +14,7 @@ func (s *scope) addBlocker(ctx context.Context, j *queentype.Job) error {
 	if err != nil {
 		return err
 	}
-	offsets, err := store.Query[int64](ctx, s.cfg.DB, store.JobBlockerSQL, store.Args{
-		{"partition", j.PartitionID}, {"group", s.Group}, {"offset", j.Offset}, {"key", key},
-	})
+	offsets, err := s.cfg.DB.JobBlocker(ctx, s.in(j.PartitionID), j.Offset, key)
 	if len(offsets) == 0 {
 		return err
 	}
@@ -38,7 +36,7 @@ func (s *scope) keyOf(ctx context.Context, j *queentype.Job) (key int64, _ error
 
 // keysAt returns the hashes of the keys at ascending offsets, from the group's unfinished replays or from the log.
 func (s *scope) keysAt(ctx context.Context, partition int64, offsets []int64) (map[int64]int64, error) {
-	replayed, err := s.cfg.Shares.ReplayedIDs(ctx, store.ShareKey{Partition: partition, Group: s.Group}, offsets)
+	replayed, err := s.cfg.Shares.ReplayedIDs(ctx, s.in(partition), offsets)
 	if err != nil {
 		return nil, err
 	}

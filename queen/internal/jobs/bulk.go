@@ -183,7 +183,7 @@ func (s *scope) selectJobs(ctx context.Context, a *queentype.JobAction, id uuid.
 }
 
 func (s *scope) changePage(ctx context.Context, a *queentype.JobAction, at selectionCursor) (step queentype.BulkStep, err error) {
-	page := store.Args{{"selection", at.selection}, {"queue", s.Queue}, {"group", s.Group}, {"state", string(a.State)}, {"page", at.page}}
+	page := store.SelectionPage{Selection: at.selection, Queue: s.Queue, Group: s.Group, State: string(a.State), Page: at.page}
 	var ids map[int64]map[int64][]byte
 	if a.Cancel {
 		step.Note, err = s.subscribeToCancel(ctx)
@@ -196,33 +196,28 @@ func (s *scope) changePage(ctx context.Context, a *queentype.JobAction, at selec
 		}
 	}
 	defer s.cfg.OnResume(s.Group) // also after an unknown outcome
-	var results []*int
+	var changed *int
 	err = s.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
-		results, err = store.Query[*int](ctx, s.cfg.DB, store.JobsChangeSQL, slices.Concat(page, store.Args{{"cancel", a.Cancel}, {"ids", ids}, {"acked_max", store.AckedMax}}))
+		changed, err = s.cfg.DB.ChangeJobs(ctx, page, a.Cancel, ids)
 		return err
 	})
 	switch {
 	case err != nil:
 		return step, dbcall.Wrap("retry or cancel jobs", err)
-	case results[0] == nil:
+	case changed == nil:
 		return step, errSelectionGone
-	case *results[0] < 0:
+	case *changed < 0:
 		return step, fmt.Errorf("%w: at most %d messages of a partition can be canceled or completed ahead of the group; let it catch up, or cancel the jobs of all states",
 			queentype.ErrPolicy, store.AckedMax)
 	}
-	step.Changed, step.Skipped = *results[0], min(at.left(), jobsPerCommit)-*results[0]
+	step.Changed, step.Skipped = *changed, min(at.left(), jobsPerCommit)-*changed
 	return step, nil
-}
-
-type runningJobs struct {
-	Partition int64
-	Offsets   []int64
 }
 
 // runningIDs returns the ids of a page's running jobs, by partition and offset. Their workers' acks name them by id,
 // perhaps after the messages have been deleted.
-func (s *scope) runningIDs(ctx context.Context, page store.Args) (map[int64]map[int64][]byte, error) {
-	running, err := store.Query[runningJobs](ctx, s.cfg.DB, store.JobsPageRunningSQL, page)
+func (s *scope) runningIDs(ctx context.Context, page store.SelectionPage) (map[int64]map[int64][]byte, error) {
+	running, err := s.cfg.DB.RunningJobs(ctx, page)
 	if len(running) == 0 {
 		return nil, err
 	}

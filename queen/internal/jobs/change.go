@@ -110,7 +110,7 @@ func (s *scope) change(ctx context.Context, job queentype.Job, write func(contex
 	if err != nil {
 		return c, err
 	}
-	call, k := uuid.Must(uuid.NewV7()), store.ShareKey{Partition: job.PartitionID, Group: s.Group}
+	call, k := uuid.Must(uuid.NewV7()), s.in(job.PartitionID)
 	err = s.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) error {
 		was, err := write(ctx, call, k)
 		c.Was = queentype.JobState(was)

@@ -24,24 +24,6 @@ const (
 	convertAttempts = 3
 )
 
-// conversion holds the parameters of group_convert.
-type conversion struct {
-	Call        uuid.UUID
-	Queue       int64
-	Group       string
-	Slot        int
-	ID          []byte
-	Rows, Begun int
-	queentype.Conversion
-	Epoch                     int32
-	Partitions, Offsets, Keys []int64
-}
-
-type conversionResult struct {
-	Verdict string
-	Jobs    [][2]int64 // partition and offset, ascending
-}
-
 // ConvertGroup gives an HTTP group or a share group the order that its queue's options name, in one commit, and reports whether that
 // changed it. Finished jobs stay finished, and the others keep their counts, delays and holds. It returns ErrGroupNotEmpty
 // while a job is leased. It returns ErrGroupType for a Kafka consumer group, and for a group that keeps its own order.
@@ -59,44 +41,30 @@ func (svc *Control) ConvertGroup(ctx context.Context, group, queue string, how q
 		return false, err
 	}
 	defer svc.cfg.OnResume(s.Group) // also after an unknown outcome
-	c := conversion{Queue: s.Queue, Group: s.Group, Rows: convertRowsMax, Begun: convertBegunMax, Conversion: how}
+	c := store.Conversion{Queue: s.Queue, Group: s.Group, Rows: convertRowsMax, Begun: convertBegunMax, Pause: how.Pause, KeepOwnOrder: how.KeepOwnOrder}
 	if kafka := cluster.KafkaGroup(s.Group); kafka != nil {
 		c.Slot, c.ID = kafka.Slot, []byte(kafka.ID)
 	}
 	for attempt := 1; ; attempt++ {
-		var results []conversionResult
+		var result store.Converted
 		c.Call = uuid.Must(uuid.NewV7())
 		if err := svc.cfg.Retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
-			results, err = store.Query[conversionResult](ctx, svc.cfg.DB, store.GroupConvertSQL, store.Args{
-				{"call", c.Call},
-				{"queue", c.Queue},
-				{"group", c.Group},
-				{"slot", c.Slot},
-				{"id", c.ID},
-				{"rows", c.Rows},
-				{"begun", c.Begun},
-				{"pause", c.Pause},
-				{"keep_own", c.KeepOwnOrder},
-				{"epoch", c.Epoch},
-				{"partitions", c.Partitions},
-				{"offsets", c.Offsets},
-				{"keys", c.Keys},
-			})
+			result, err = svc.cfg.DB.ConvertGroup(ctx, &c)
 			return err
 		}); err != nil {
 			return false, dbcall.Wrap(converting, err)
 		}
-		if verdict := results[0].Verdict; verdict != "keys" || attempt == convertAttempts {
+		if verdict := result.Verdict; verdict != "keys" || attempt == convertAttempts {
 			return verdict == "converted", s.conversionError(verdict)
 		}
-		if err := s.readKeys(ctx, &c, results[0].Jobs); err != nil {
+		if err := s.readKeys(ctx, &c, result.Jobs); err != nil {
 			return false, err
 		}
 	}
 }
 
 // readKeys puts the keys of the jobs in c.
-func (s *scope) readKeys(ctx context.Context, c *conversion, jobs [][2]int64) error {
+func (s *scope) readKeys(ctx context.Context, c *store.Conversion, jobs [][2]int64) error {
 	c.Epoch, c.Partitions, c.Offsets, c.Keys = s.cfg.DB.Incarnation().Epoch, nil, nil, nil
 	for len(jobs) > 0 {
 		const page = 500

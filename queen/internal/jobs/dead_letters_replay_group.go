@@ -27,23 +27,7 @@ var refusals = map[string]error{
 
 var errLost = fmt.Errorf("%w: the message was deleted before it was dead-lettered; purge it", queentype.ErrUnresolvable)
 
-// replayCall has the arguments of dead_letters_replay.
-type replayCall struct {
-	Call          uuid.UUID
-	Letters, Keys []int64
-	Hashes        [][16]byte
-	Searched      []int64
-	Copies        []letterCopy
-}
-
-// replayResult is an element of the result of dead_letters_replay.
-type replayResult struct {
-	Status    string `json:"status"`
-	Partition string `json:"partition"`
-	Offset    int64  `json:"offset"`
-}
-
-func (r *replayResult) err() error {
+func replayError(r store.Replayed) error {
 	if r.Status == "held" {
 		return heldError(r.Partition, r.Offset)
 	}
@@ -76,7 +60,7 @@ func (r *replay) batch(ctx context.Context, letters []queentype.DeadLetter) []er
 		for at, i := range index {
 			errs[i] = err
 			if err == nil {
-				errs[i] = results[at].err()
+				errs[i] = replayError(results[at])
 			}
 		}
 	}
@@ -84,8 +68,8 @@ func (r *replay) batch(ctx context.Context, letters []queentype.DeadLetter) []er
 }
 
 // toGroup returns the dead letters at index to their group, and returns a result for each.
-func (r *replay) toGroup(ctx context.Context, group string, letters []queentype.DeadLetter, index []int) (_ []replayResult, err error) {
-	call := replayCall{Call: uuid.Must(uuid.NewV7())}
+func (r *replay) toGroup(ctx context.Context, group string, letters []queentype.DeadLetter, index []int) (_ []store.Replayed, err error) {
+	call := store.Replay{Call: uuid.Must(uuid.NewV7())}
 	partitions := map[int64]*catalog.Partition{}
 	for _, i := range index {
 		l := &letters[i]
@@ -98,16 +82,9 @@ func (r *replay) toGroup(ctx context.Context, group string, letters []queentype.
 			return nil, err
 		}
 	}
-	var results [][]replayResult
+	var results []store.Replayed
 	err = r.retrier.UntilKnown(ctx, func(ctx context.Context) (err error) {
-		results, err = store.Query[[]replayResult](ctx, r.db, store.DeadLettersReplaySQL, store.Args{
-			{"call", call.Call},
-			{"letters", call.Letters},
-			{"keys", call.Keys},
-			{"hashes", call.Hashes},
-			{"copies", call.Copies},
-			{"searched", call.Searched},
-		})
+		results, err = r.db.ReplayDeadLetters(ctx, &call)
 		return err
 	})
 	for id, p := range partitions {
@@ -117,5 +94,5 @@ func (r *replay) toGroup(ctx context.Context, group string, letters []queentype.
 	if err != nil {
 		return nil, dbcall.Wrap("replay", err)
 	}
-	return results[0], nil
+	return results, nil
 }

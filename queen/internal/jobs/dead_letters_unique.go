@@ -42,14 +42,8 @@ type idIndex struct {
 	byGroup map[string]*idSearch
 }
 
-// letterCopy is an element of the parameter p_copies of the SQL function replay_conflicts.
-type letterCopy struct {
-	Letter int64 `json:"letter"`
-	Offset int64 `json:"offset"`
-}
-
 // addTo adds the arguments that check a dead letter's id. A nil index checks none.
-func (x *idIndex) addTo(ctx context.Context, call *replayCall, l *queentype.DeadLetter) error {
+func (x *idIndex) addTo(ctx context.Context, call *store.Replay, l *queentype.DeadLetter) error {
 	if x == nil {
 		return nil
 	}
@@ -62,7 +56,7 @@ func (x *idIndex) addTo(ctx context.Context, call *replayCall, l *queentype.Dead
 	call.Hashes, call.Searched = append(call.Hashes, id.Hash), append(call.Searched, found.searched[id.Partition])
 	for _, offset := range found.copies[id] {
 		if offset != l.Message.Offset {
-			call.Copies = append(call.Copies, letterCopy{l.ID, offset})
+			call.Copies = append(call.Copies, store.LetterCopy{Letter: l.ID, Offset: offset})
 		}
 	}
 	return nil
@@ -79,10 +73,7 @@ func (x *idIndex) search(ctx context.Context, group string) error {
 			partitions, hashes = append(partitions, id.Partition), append(hashes, id.Hash)
 		}
 	}
-	rows, err := store.Query[struct {
-		Partition, Offset int64
-		Hash              [16]byte
-	}](ctx, x.db, store.ReplayCopiesSQL, store.Args{{"partitions", partitions}, {"hashes", hashes}, {"group", cmp.Or(group, queentype.DefaultGroup)}})
+	rows, err := x.db.ReplayCopies(ctx, cmp.Or(group, queentype.DefaultGroup), partitions, hashes)
 	if err != nil {
 		return err
 	}

@@ -18,6 +18,11 @@ type place struct {
 	name string
 }
 
+// in returns the key of the group's state in a partition.
+func (s *scope) in(partition int64) store.ShareKey {
+	return store.ShareKey{Partition: partition, Group: s.Group}
+}
+
 func unfinished(state queentype.JobState) bool {
 	return state != queentype.JobFinished && state != queentype.JobDead
 }
@@ -67,13 +72,11 @@ func (s *scope) addDetails(ctx context.Context, j *queentype.Job) error {
 	if j.State != queentype.JobFinished {
 		return nil
 	}
-	outcomes, err := store.Query[string](ctx, s.cfg.DB, store.JobOutcomeSQL, store.Args{
-		{"partition", j.PartitionID}, {"group", s.Group}, {"offset", j.Offset}, {"deleted", j.CreatedAt.IsZero()},
-	})
+	outcome, err := s.cfg.DB.JobOutcome(ctx, s.in(j.PartitionID), j.Offset, j.CreatedAt.IsZero())
 	if err != nil {
 		return err
 	}
-	j.Outcome = outcomes[0]
+	j.Outcome = outcome
 	return s.addResult(ctx, j)
 }
 

@@ -10,7 +10,6 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/queentype"
-	"queenmq/store"
 )
 
 // choicesMax limits the partitions or offsets that the error for an ambiguous id names.
@@ -99,7 +98,7 @@ func (s *scope) at(ctx context.Context, ref *queentype.JobRef) (queentype.Job, e
 // describe returns the jobs at ascending offsets. One whose message is gone has no id.
 func (s *scope) describe(ctx context.Context, p place, offsets []int64) ([]queentype.Job, error) {
 	// The messages are read first. One that is deleted meanwhile has then finished, and not the reverse.
-	k := store.ShareKey{Partition: p.id, Group: s.Group}
+	k := s.in(p.id)
 	messages, err := s.messagesAt(ctx, k, offsets)
 	if err != nil {
 		return nil, err

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"queenmq/queen/budget"
 	"queenmq/queen/internal/dbcall"
@@ -121,22 +120,13 @@ func parseCursor(text string) (from [2]int64, _ error) {
 // No index has a queue's partitions by id, and a waiting job has no row that would lead to its partition. So waiting jobs
 // are listed by partition number. Their cursor has that number plus 1, because a cursor starts with a positive number.
 
-type waitingRow struct {
-	Number, Partition, Offset int64
-	Name, LastError           string
-	Deliveries, Failures      int
-	Until                     *time.Time
-	Total                     int
-	Incomplete                bool
-}
-
 // listWaiting reads up to limit waiting jobs, of the partition only unless that is 0.
 func (s *scope) listWaiting(ctx context.Context, only int64, from [2]int64, limit int) (l listing, _ error) {
-	rows, err := store.Query[waitingRow](ctx, s.cfg.DB, store.JobsWaitingPageSQL, store.Args{
-		{"queue", s.Queue}, {"group", s.Group}, {"number", from[0] - 1}, {"from", from[1]}, {"rows", limit}, {"limit", totalMax + 1}, {"only", only},
+	rows, err := s.cfg.DB.WaitingJobs(ctx, store.WaitingQuery{
+		Queue: s.Queue, Group: s.Group, Only: only, Number: from[0] - 1, From: from[1], Rows: limit, TotalMax: totalMax + 1,
 	})
 	l.cursorAt = func(partition, offset int64) string {
-		i := slices.IndexFunc(rows, func(r waitingRow) bool { return r.Partition == partition })
+		i := slices.IndexFunc(rows, func(r store.WaitingJob) bool { return r.Partition == partition })
 		return fmt.Sprintf(cursorFormat, rows[i].Number+1, offset)
 	}
 	for i := range rows {

@@ -38,9 +38,10 @@ func (svc *Control) NotifyChanged(ctx context.Context, k store.ShareKey) error {
 
 // CanceledJobs returns the jobs of a lease that were canceled, or finished by their receipts, and for which it has sent no ack yet.
 func (svc *Control) CanceledJobs(ctx context.Context, lease uuid.UUID) ([]queentype.CanceledJob, error) {
-	jobs, err := store.Query[queentype.CanceledJob](ctx, svc.cfg.DB, store.ReceiptsOfLeaseSQL, store.Args{{"lease", lease.String()}})
-	if len(jobs) == 0 {
-		jobs = nil
+	rows, err := svc.cfg.DB.RevokedJobs(ctx, lease)
+	var jobs []queentype.CanceledJob
+	for _, row := range rows {
+		jobs = append(jobs, queentype.CanceledJob(row))
 	}
 	return jobs, dbcall.Wrap("find canceled jobs", err)
 }

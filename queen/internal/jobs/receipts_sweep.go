@@ -27,31 +27,11 @@ type key struct {
 	generation int32
 }
 
-// columns holds keys in the form of the statements.
-type columns struct {
-	Partitions  []int64
-	Groups      []string
-	Offsets     []int64
-	Generations []int32
-}
-
-// sweepCursor marks the receipts that were read: those of the transactions below From, except for the ones in Running.
-type sweepCursor struct {
-	From    int64
-	Running []int64
-}
-
-type page struct {
-	columns
-	sweepCursor
-	More bool
-}
-
 // sweep finishes the jobs that have a receipt.
 type sweep struct {
 	*Receipts
 	epoch   int32 // of after
-	after   sweepCursor
+	after   store.ReceiptCursor
 	full    rescan
 	waiting map[key]struct{} // read in an earlier round, and not settled
 }
@@ -77,20 +57,21 @@ func (s *sweep) read(ctx context.Context) error {
 	for len(s.waiting) < waitingMax {
 		from, began, full := s.after, time.Now(), s.full.due()
 		if full {
-			from = sweepCursor{}
+			from = store.ReceiptCursor{}
 		}
-		rows, err := call[page](ctx, s.Receipts, store.ReceiptsNewSQL, store.Args{{"from", from.From}, {"running", from.Running}, {"limit", pageRows}})
+		p, err := call(ctx, s.Receipts, func(ctx context.Context) (store.ReceiptPage, error) {
+			return s.cfg.DB.NewReceipts(ctx, from, pageRows)
+		})
 		if full {
 			s.full.ran(began)
 		}
 		if err != nil {
 			return err
 		}
-		p := &rows[0]
 		for i, offset := range p.Offsets {
 			s.waiting[key{store.ShareKey{Partition: p.Partitions[i], Group: p.Groups[i]}, offset, p.Generations[i]}] = struct{}{}
 		}
-		s.after = p.sweepCursor
+		s.after = p.ReceiptCursor
 		if !p.More || p.From == from.From { // restored rows may have transaction ids that lie ahead
 			break
 		}
@@ -105,13 +86,13 @@ func (s *sweep) settle(ctx context.Context) (failed error) {
 	})
 	unfinished := map[store.ShareKey][]int64{}
 	for chunk := range slices.Chunk(keys, settleRows) {
-		var c columns
+		var c store.ReceiptKeys
 		for _, k := range chunk {
 			c.Partitions, c.Groups = append(c.Partitions, k.Partition), append(c.Groups, k.Group)
 			c.Offsets, c.Generations = append(c.Offsets, k.offset), append(c.Generations, k.generation)
 		}
-		positions, err := call[int](ctx, s.Receipts, store.ReceiptsSettleSQL, store.Args{
-			{"partitions", c.Partitions}, {"groups", c.Groups}, {"offsets", c.Offsets}, {"generations", c.Generations},
+		positions, err := call(ctx, s.Receipts, func(ctx context.Context) ([]int, error) {
+			return s.cfg.DB.SettleReceipts(ctx, c)
 		})
 		if err != nil {
 			return err
@@ -150,14 +131,10 @@ func (s *sweep) complete(ctx context.Context, k store.ShareKey, offsets []int64)
 	if err != nil {
 		return err
 	}
-	finished, err := store.Query[int](ctx, s.cfg.DB, store.ReceiptsCompleteSQL, store.Args{
-		{"partition", k.Partition}, {"group", k.Group}, {"offsets", offsets}, {"ids", ids}, {"acked_max", store.AckedMax},
-	})
-	if err != nil || finished[0] > 0 { // an error may hide a commit
+	finished, err := s.cfg.DB.CompleteByReceipts(ctx, k, offsets, ids)
+	if err != nil || finished > 0 { // an error may hide a commit
 		err = cmp.Or(err, s.cfg.Jobs.NotifyChanged(ctx, k))
 	}
-	if len(finished) > 0 {
-		s.completed.Add(float64(finished[0]))
-	}
+	s.completed.Add(float64(finished))
 	return err
 }

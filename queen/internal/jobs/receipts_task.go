@@ -52,11 +52,11 @@ func (svc *Receipts) Tasks() []task.Task {
 	}
 }
 
-// call runs a statement within the timeout of one call.
-func call[Row any](ctx context.Context, svc *Receipts, query *store.Statement, args store.Args) ([]Row, error) {
+// call runs query within the timeout of one call.
+func call[T any](ctx context.Context, svc *Receipts, query func(context.Context) (T, error)) (T, error) {
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
 	defer cancel()
-	return store.Query[Row](ctx, svc.cfg.DB, query, args)
+	return query(ctx)
 }
 
 // rescan schedules the scans that start at the beginning of an index. They find the rows that a restore has copied in, or that
@@ -67,11 +67,6 @@ type rescan struct{ next time.Time }
 func (r *rescan) due() bool { return !time.Now().Before(r.next) }
 
 func (r *rescan) ran(began time.Time) { r.next = began.Add(max(time.Minute, 1000*time.Since(began))) }
-
-type purged struct {
-	Deleted int
-	Upto    time.Time
-}
 
 // purge deletes old receipts.
 type purge struct {
@@ -86,17 +81,19 @@ func (p *purge) round(ctx context.Context) error {
 		if full {
 			from = time.Time{}
 		}
-		rows, err := call[purged](ctx, p.Receipts, store.ReceiptsPurgeSQL, store.Args{{"from", from}, {"rows", purgeRows}})
+		purged, err := call(ctx, p.Receipts, func(ctx context.Context) (store.PurgedReceipts, error) {
+			return p.cfg.DB.PurgeReceipts(ctx, from, purgeRows)
+		})
 		if full {
 			p.full.ran(began)
 		}
 		if err != nil {
 			return task.BackOff(err)
 		}
-		if rows[0].Deleted > 0 {
-			p.from = rows[0].Upto
+		if purged.Deleted > 0 {
+			p.from = purged.Upto
 		}
-		if rows[0].Deleted < purgeRows {
+		if purged.Deleted < purgeRows {
 			break
 		}
 	}

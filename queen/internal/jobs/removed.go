@@ -20,30 +20,22 @@ const (
 	checkPage  = 100 // jobs per check
 )
 
-type unsureJob struct {
-	Partition int64
-	Group     string
-	Offset    int64
-}
-
 // Task cancels such jobs whose messages are gone, in the partitions that mine accepts.
 func (svc *Control) Task(mine func(partition int64) bool) task.Task {
-	var after unsureJob
+	var after store.JobKey
 	round := func(ctx context.Context) (err error) {
 		after, err = svc.checkRemoved(ctx, after, mine)
 		return err
 	}
-	return task.Task{Name: "removed_jobs", Every: checkEvery, Round: round, MidPass: func() bool { return after != unsureJob{} }}
+	return task.Task{Name: "removed_jobs", Every: checkEvery, Round: round, MidPass: func() bool { return after != store.JobKey{} }}
 }
 
 // checkRemoved checks a page of jobs. It returns the last one, or zero at the end.
-func (svc *Control) checkRemoved(ctx context.Context, after unsureJob, mine func(partition int64) bool) (last unsureJob, _ error) {
+func (svc *Control) checkRemoved(ctx context.Context, after store.JobKey, mine func(partition int64) bool) (last store.JobKey, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.Retrier.CallTimeout)
 	defer cancel()
 	epoch := svc.cfg.DB.Incarnation().Epoch
-	jobs, err := store.Query[unsureJob](ctx, svc.cfg.DB, store.JobsUnsureSQL, store.Args{
-		{"partition", after.Partition}, {"group", after.Group}, {"offset", after.Offset}, {"limit", checkPage},
-	})
+	jobs, err := svc.cfg.DB.UnsureJobs(ctx, after, checkPage)
 	for _, j := range jobs {
 		if mine(j.Partition) {
 			err = cmp.Or(err, svc.endIfGone(ctx, j, epoch))
@@ -59,7 +51,7 @@ func (svc *Control) checkRemoved(ctx context.Context, after unsureJob, mine func
 }
 
 // endIfGone does nothing once the database epoch has changed, since the offset may then be given to another message.
-func (svc *Control) endIfGone(ctx context.Context, j unsureJob, epoch int32) error {
+func (svc *Control) endIfGone(ctx context.Context, j store.JobKey, epoch int32) error {
 	k := store.ShareKey{Partition: j.Partition, Group: j.Group}
 	found, err := svc.messagesAt(ctx, k, []int64{j.Offset})
 	if err != nil || len(found) > 0 || epoch != svc.cfg.DB.Incarnation().Epoch {

@@ -19,18 +19,15 @@ func (s *scope) addResult(ctx context.Context, j *queentype.Job) error {
 	if j.Outcome == "canceled" || j.Outcome == "discarded" {
 		return nil
 	}
-	results, err := store.Query[[]byte](ctx, s.cfg.DB, store.ResultAtSQL, store.Args{{"partition", j.PartitionID}, {"group", s.Group}, {"offset", j.Offset}})
-	if len(results) > 0 {
+	result, err := s.cfg.DB.ResultAt(ctx, s.in(j.PartitionID), j.Offset)
+	if errors.Is(err, store.ErrNotFound) {
+		return nil
+	}
+	if err == nil {
 		j.Outcome = "completed"
-		j.Result, j.ResultError = store.DecodeResult(results[0])
+		j.Result, j.ResultError = store.DecodeResult(result)
 	}
 	return err
-}
-
-type resultPlace struct {
-	Partition int64
-	Name      string
-	Offset    int64
 }
 
 // findByResult finds a job whose message and id are gone, if its result is still kept. Otherwise it returns notFound, which
@@ -40,8 +37,8 @@ func (s *scope) findByResult(ctx context.Context, ref *queentype.JobRef, notFoun
 	if !gone || len(ref.ID) == 0 {
 		return queentype.Job{}, notFound
 	}
-	found, err := store.Query[resultPlace](ctx, s.cfg.DB, store.ResultsOfIDSQL, store.Args{
-		{"queue", s.Queue}, {"group", s.Group}, {"hash", uuid.UUID(dedup.Of(ref.ID))}, {"partition", ref.Partition}, {"offset", ref.Offset}, {"limit", copiesMax},
+	found, err := s.cfg.DB.FindResults(ctx, store.ResultQuery{
+		Queue: s.Queue, Group: s.Group, Hash: uuid.UUID(dedup.Of(ref.ID)), Partition: ref.Partition, Offset: ref.Offset, Limit: copiesMax,
 	})
 	switch {
 	case err != nil:

@@ -23,28 +23,26 @@ func (svc *Receipts) purgeResults(ctx context.Context) error {
 		return nil
 	}
 	for from := int64(0); ; {
-		next, err := call[int64](ctx, svc, store.ResultsPurgeSQL, store.Args{{"from", from}, {"rows", resultRows}})
+		next, err := call(ctx, svc, func(ctx context.Context) (int64, error) {
+			return svc.cfg.DB.PurgeResults(ctx, from, resultRows)
+		})
 		if err != nil {
 			return task.BackOff(err)
 		}
-		from = next[0]
+		from = next
 		if from == 0 || !svc.active() {
 			return svc.nameResults(ctx)
 		}
 	}
 }
 
-type unnamedResult struct {
-	store.ShareKey
-	Offset   int64
-	StoredAt time.Time
-}
-
 // nameResults adds their jobs' ids to the results from SQL, so that they can be found once their messages are gone.
 // It continues past a partition that cannot be read.
 func (svc *Receipts) nameResults(ctx context.Context) (failed error) {
 	for from := (time.Time{}); ; {
-		rows, err := call[unnamedResult](ctx, svc, store.ResultsUnnamedSQL, store.Args{{"from", from}, {"limit", resultRows}})
+		rows, err := call(ctx, svc, func(ctx context.Context) ([]store.UnnamedResult, error) {
+			return svc.cfg.DB.UnnamedResults(ctx, from, resultRows)
+		})
 		if err != nil {
 			return err
 		}
@@ -77,6 +75,5 @@ func (svc *Receipts) nameResultsAt(ctx context.Context, k store.ShareKey, offset
 			hashes[i] = uuid.UUID(dedup.Of(id))
 		}
 	}
-	_, err = store.Query[struct{}](ctx, svc.cfg.DB, store.ResultsNameSQL, store.Args{{"partition", k.Partition}, {"group", k.Group}, {"offsets", offsets}, {"hashes", hashes}})
-	return err
+	return svc.cfg.DB.NameResults(ctx, k, offsets, hashes)
 }

@@ -253,9 +253,7 @@ func (q *search) searchBacklog(ctx context.Context, b backlog) (err error) {
 		step := [2]int64{b.from, min(b.from+backlogStep, b.before) - 1}
 		var waiting []int64
 		if b.from < b.next {
-			waiting, err = store.Query[int64](ctx, q.cfg.DB, store.JobsWaitingSQL, store.Args{
-				{"partition", b.id}, {"group", q.Group}, {"from", b.from}, {"before", min(b.next, b.before)}, {"span", backlogStep},
-			})
+			waiting, err = q.cfg.DB.PassedOffsets(ctx, q.in(b.id), b.from, min(b.next, b.before), backlogStep)
 			if err != nil {
 				return dbcall.Wrap("find a job", err)
 			}

@@ -16,12 +16,6 @@ import (
 // timersOfIDMax limits the timers with one id that a lookup considers.
 const timersOfIDMax = 10
 
-type foundTimer struct {
-	Key       string
-	DeliverAt time.Time
-	HasID     bool // otherwise its key is the id
-}
-
 // errNoJob marks the error for an id of which a queue has no message.
 var errNoJob = errors.New("a finished job is forgotten once its id and its message are deleted, and a timer is no job until it fires")
 
@@ -66,14 +60,12 @@ func (svc *Control) pendingNote(ctx context.Context, ref *queentype.JobRef) (not
 }
 
 // timersOf returns the timers that have the id as their message's id or as their key.
-func (svc *Control) timersOf(ctx context.Context, ref *queentype.JobRef) ([]foundTimer, error) {
+func (svc *Control) timersOf(ctx context.Context, ref *queentype.JobRef) ([]store.FoundTimer, error) {
 	var key *string
 	if id := string(ref.ID); queentype.ValidateKey("timer key", id) == nil {
 		key = &id
 	}
-	found, err := store.Query[foundTimer](ctx, svc.cfg.DB, store.TimerByIDSQL, store.Args{
-		{"queue", ref.Queue}, {"id", ref.ID}, {"key", key}, {"partition", ref.Partition}, {"limit", timersOfIDMax},
-	})
+	found, err := svc.cfg.DB.FindTimers(ctx, ref.Queue, ref.Partition, ref.ID, key, timersOfIDMax)
 	return found, dbcall.Wrap("find a timer", err)
 }
 
@@ -83,18 +75,18 @@ func (svc *Control) timersOf(ctx context.Context, ref *queentype.JobRef) ([]foun
 // A cancel does not delete that timer, because it concerns only one group.
 func (svc *Control) timerNote(ctx context.Context, ref *queentype.JobRef) error {
 	found, _ := svc.timersOf(ctx, ref)
-	switch named := slices.IndexFunc(found, func(t foundTimer) bool { return !t.HasID }); {
+	switch named := slices.IndexFunc(found, func(t store.FoundTimer) bool { return !t.HasID }); {
 	case len(found) == 0:
 		return nil
 	case named >= 0 || len(found) == 1:
 		return stillTimer(ref.Queue, found[max(named, 0)])
 	}
-	first := slices.MinFunc(found, func(a, b foundTimer) int { return a.DeliverAt.Compare(b.DeliverAt) })
+	first := slices.MinFunc(found, func(a, b store.FoundTimer) int { return a.DeliverAt.Compare(b.DeliverAt) })
 	note := fmt.Errorf("%w, and several have that id; to list them, run: %s", queentype.ErrStillTimer, queentype.Command("timer list", []string{ref.Queue}, nil))
 	return &timerError{error: note, due: first.DeliverAt}
 }
 
-func stillTimer(queue string, t foundTimer) *timerError {
+func stillTimer(queue string, t store.FoundTimer) *timerError {
 	name := []string{queue, t.Key}
 	note := fmt.Errorf("%w at %s (to see it, run: %s; to stop it for all groups, run: %s)", queentype.ErrStillTimer, t.DeliverAt.UTC().Format(time.RFC3339),
 		queentype.Command("timer show", name, nil), queentype.Command("timer cancel", name, nil))
@@ -144,7 +136,7 @@ func (svc *Control) findCurrent(ctx context.Context, ref queentype.JobRef) (*sco
 
 // successor returns the error for the first of the timers that will store a job of the reference. gone reports that one of
 // them has fired or was canceled since they were read.
-func (svc *Control) successor(ctx context.Context, ref *queentype.JobRef, timers []foundTimer) (_ *timerError, gone bool, _ error) {
+func (svc *Control) successor(ctx context.Context, ref *queentype.JobRef, timers []store.FoundTimer) (_ *timerError, gone bool, _ error) {
 	for _, found := range timers {
 		if !found.HasID {
 			continue

@@ -43,7 +43,7 @@ func (svc *Control) AwaitJob(ctx context.Context, ref queentype.JobRef, wait tim
 			return job, err
 		}
 		if unfinished(job.State) && svc.mayWait(deadline) {
-			err = svc.awaitEnd(ctx, jobAt{store.ShareKey{Partition: job.PartitionID, Group: s.Group}, job.Offset}, deadline)
+			err = svc.awaitEnd(ctx, jobAt{s.in(job.PartitionID), job.Offset}, deadline)
 			if err != nil {
 				return job, err
 			}
@@ -110,7 +110,7 @@ func (svc *Control) reread(ctx context.Context, job queentype.Job) (*scope, quee
 	if p.ID != job.PartitionID {
 		return nil, job, fmt.Errorf("%w: queue %q was deleted with the job %.80q", queentype.ErrUnresolvable, job.Queue, job.ID)
 	}
-	rows, err := svc.cfg.DB.JobStates(ctx, store.ShareKey{Partition: p.ID, Group: s.Group}, []int64{job.Offset})
+	rows, err := svc.cfg.DB.JobStates(ctx, s.in(p.ID), []int64{job.Offset})
 	if err != nil {
 		return nil, job, dbcall.Wrap("read jobs", err)
 	}
@@ -228,11 +228,11 @@ func (svc *Control) RunWaits(ctx context.Context) {
 func (svc *Control) endedAmong(ctx context.Context, jobs []jobAt) (ended []jobAt, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.Retrier.CallTimeout)
 	defer cancel()
-	var c columns
-	for _, j := range jobs {
-		c.Partitions, c.Groups, c.Offsets = append(c.Partitions, j.Partition), append(c.Groups, j.Group), append(c.Offsets, j.offset)
+	keys := make([]store.JobKey, len(jobs))
+	for i, j := range jobs {
+		keys[i] = store.JobKey{Partition: j.Partition, Group: j.Group, Offset: j.offset}
 	}
-	positions, err := store.Query[int](ctx, svc.cfg.DB, store.JobsEndedSQL, store.Args{{"partitions", c.Partitions}, {"groups", c.Groups}, {"offsets", c.Offsets}})
+	positions, err := svc.cfg.DB.EndedJobs(ctx, keys)
 	for _, i := range positions {
 		ended = append(ended, jobs[i])
 	}

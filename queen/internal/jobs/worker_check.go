@@ -110,6 +110,6 @@ func (svc *WorkerCheck) find(ctx context.Context, queue int64) []store.WorkerWar
 func (svc *WorkerCheck) query(ctx context.Context, queue int64) []store.WorkerWarning {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	rows, _ := store.Query[store.WorkerWarning](ctx, svc.db, store.WorkerWarningsSQL, store.Args{{"queue", queue}}) // the store logs a failure
+	rows, _ := svc.db.WorkerWarnings(ctx, queue) // the store logs a failure
 	return rows
 }

@@ -182,7 +182,7 @@ func (svc *Compactor) compactPartition(ctx context.Context, r *store.CompactionR
 		}
 		more := upto > clean.CleanTo
 		if more {
-			if _, err := store.Query[bool](ctx, svc.db, store.CompactionBeginSQL, store.Args{{"partition", r.Partition}, {"from", clean.CleanTo}, {"before", upto}}); err != nil {
+			if err := svc.db.BeginCompaction(ctx, r.Partition, clean.CleanTo, upto); err != nil {
 				return err
 			}
 			clean.CleanTo, clean.CleanTotal = upto, total

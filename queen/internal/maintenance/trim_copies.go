@@ -13,18 +13,9 @@ import (
 // copiesPerRound limits the rows of dead_segments that a round checks.
 const copiesPerRound = 1000
 
-type (
-	deadCopy struct {
-		Partition, Key int64
-		Letters        []int64 // their offsets; nil unless the copy is worth trimming
-	}
-)
-
 // trimCopies checks the next page of the segments that were copied for dead letters.
 func (svc *Trimmer) trimCopies(ctx context.Context) (failed error) {
-	page, err := store.Query[deadCopy](ctx, svc.cfg.DB, store.DeadSegmentsTrimmableSQL, store.Args{
-		{"partition", svc.lastCopy.Partition}, {"key", svc.lastCopy.End}, {"limit", copiesPerRound},
-	})
+	page, err := svc.cfg.DB.DeadCopies(ctx, svc.lastCopy, copiesPerRound)
 	if err != nil {
 		return err
 	}
@@ -58,19 +49,7 @@ func (svc *Trimmer) trimCopy(ctx context.Context, key store.DeadSegmentKey, lett
 	}
 	edits := []store.CompactedSegment{edit}
 	return withObjects(ctx, svc.cfg.Objects, edits, func() error {
-		e := &edits[0]
-		_, err := store.Query[struct{}](ctx, svc.cfg.DB, store.DeadSegmentTrimSQL, store.Args{
-			{"partition", key.Partition},
-			{"key", key.End},
-			{"new_end", e.NewEnd},
-			{"kept", kept},
-			{"records", e.Records},
-			{"size", e.Size},
-			{"was", e.Was},
-			{"header", e.Header},
-			{"data", e.Data},
-		})
-		return err
+		return svc.cfg.DB.TrimDeadSegment(ctx, key, kept, &edits[0])
 	})
 }
 

@@ -106,22 +106,12 @@ func (svc *Trimmer) TrimOnce(ctx context.Context) (failed error) {
 	return cmp.Or(failed, svc.trimCopies(ctx))
 }
 
-type (
-	trimSegment struct {
-		EndOffset int64
-		Size      int
-		Due       bool
-		Header    []byte
-		Kept      []int64
-	}
-)
-
 // trim makes one pass over the segments that end from an offset to before another. The pass is not complete if a
 // segment or a group has changed meanwhile. checking is the time spent on pages with nothing to trim.
 func (svc *Trimmer) trim(ctx context.Context, partition, from, before int64) (complete bool, checking time.Duration, _ error) {
 	for complete = true; ; {
 		began := time.Now()
-		page, err := store.Query[trimSegment](ctx, svc.cfg.DB, store.TrimDueSQL, store.Args{{"partition", partition}, {"from", from}, {"before", before}})
+		page, err := svc.cfg.DB.TrimCandidates(ctx, partition, from, before)
 		if err != nil || len(page) == 0 {
 			return complete && err == nil, checking, err
 		}
@@ -142,7 +132,7 @@ func (svc *Trimmer) trim(ctx context.Context, partition, from, before int64) (co
 }
 
 // trimSteps divides the due segments of a page between calls.
-func trimSteps(page []trimSegment) (steps [][]trimSegment) {
+func trimSteps(page []store.TrimCandidate) (steps [][]store.TrimCandidate) {
 	size := 0
 	for _, s := range page {
 		if !s.Due {
@@ -157,7 +147,7 @@ func trimSteps(page []trimSegment) (steps [][]trimSegment) {
 }
 
 // trimSegments deletes or rewrites segments in one call. It reads only those that keep a record.
-func (svc *Trimmer) trimSegments(ctx context.Context, partition int64, segments []trimSegment) (done bool, err error) {
+func (svc *Trimmer) trimSegments(ctx context.Context, partition int64, segments []store.TrimCandidate) (done bool, err error) {
 	var kept []int64
 	edits := make([]store.CompactedSegment, len(segments))
 	for i, s := range segments {

@@ -12,12 +12,6 @@ import (
 	"queenmq/store"
 )
 
-type heldCount struct {
-	Queue         int64
-	Group         string
-	Held, Expired int64
-}
-
 // readFailing counts the failing, held and expired jobs of the groups in a report.
 func (svc *Monitor) readFailing(ctx context.Context, usage *queentype.Usage) ([]queentype.FailingJobs, error) {
 	ctx, cancel := context.WithTimeout(ctx, svc.cfg.CallTimeout)
@@ -26,7 +20,7 @@ func (svc *Monitor) readFailing(ctx context.Context, usage *queentype.Usage) ([]
 	if err != nil {
 		return nil, dbcall.Wrap("count failing jobs", err)
 	}
-	held, err := store.Query[heldCount](ctx, svc.cfg.DB, store.JobsHeldSQL, nil)
+	held, err := svc.cfg.DB.HeldJobs(ctx)
 	if err != nil {
 		return nil, dbcall.Wrap("count held jobs", err)
 	}

@@ -65,7 +65,7 @@ func (svc *Service) dropDeleted(ctx context.Context, rows []store.OutboxRow) ([]
 	for i := range rows {
 		read = append(read, rows[i].ID)
 	}
-	ids, err := store.Query[int64](ctx, svc.cfg.DB, store.OutboxRemainingSQL, store.Args{{"ids", read}})
+	ids, err := svc.cfg.DB.RemainingInOutbox(ctx, read)
 	return slices.DeleteFunc(slices.Clone(rows), func(r store.OutboxRow) bool { return !slices.Contains(ids, r.ID) }), err
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/queentype"
-	"queenmq/store"
 )
 
 // Changed lists the partitions that were written to. The results cover every write by any
@@ -71,16 +70,10 @@ func (rd *Reader) NewestWrites(ctx context.Context, queue string, after []int64,
 	if err != nil {
 		return queentype.NewestWrites{}, err
 	}
-	type row struct {
-		Position, Starts, Ends []int64
-		Numbers                []int
-		More                   bool
-	}
-	rows, err := store.Query[row](ctx, rd.db, store.FeedNewestSQL, store.Args{{"queue", cached.ID}, {"position", after}, {"entries", newestEntriesMax}, {"limit", limit}})
+	got, err := rd.db.NewestWrites(ctx, cached.ID, after, newestEntriesMax, limit)
 	if err != nil {
 		return queentype.NewestWrites{}, dbcall.Wrap("find the newest writes", err)
 	}
-	got := rows[0]
 	w := queentype.NewestWrites{From: map[int]int64{}, Before: map[int]int64{}, Position: got.Position, More: got.More}
 	for i, number := range got.Numbers {
 		w.From[number], w.Before[number] = got.Starts[i], got.Ends[i]

@@ -88,7 +88,7 @@ func (rd *Reader) locateTimes(ctx context.Context, lookups []*timeLookup) (pendi
 		partitions[i], times[i], l.answer = l.partition, l.at, noOffset
 	}
 	if slices.ContainsFunc(lookups, func(l *timeLookup) bool { return l.newest }) {
-		newest, err := store.Query[int64](ctx, rd.db, store.NewestTimestampsSQL, store.Args{{"partitions", partitions}})
+		newest, err := rd.db.NewestTimestamps(ctx, partitions)
 		if err != nil {
 			return nil, err
 		}

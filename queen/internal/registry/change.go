@@ -2,6 +2,7 @@ package registry
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"hash/crc32"
 	"math"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"queenmq/queen/internal/dbcall"
 	"queenmq/store"
 )
 
@@ -25,12 +27,21 @@ type subjectState struct {
 }
 
 func (s *Service) state(ctx context.Context, subject string) (*subjectState, error) {
-	rows, err := read[subjectState](ctx, s, store.RegistrySubjectSQL, store.Args{{"subject", subject}})
+	row, err := read(ctx, s, func() (store.SubjectState, error) { return s.db.SubjectState(ctx, subject) })
 	if err != nil {
 		return nil, err
 	}
-	rows[0].name = subject
-	return &rows[0], nil
+	state := &subjectState{Revisions: row.Revisions, Last: row.Last, name: subject}
+	return state, state.decodeSettings(row.SubjectSettings)
+}
+
+func (s *subjectState) decodeSettings(stored store.SubjectSettings) error {
+	return dbcall.Wrap("decode the settings of a subject", errors.Join(json.Unmarshal(stored.Own, &s.Own), json.Unmarshal(stored.Global, &s.Global)))
+}
+
+// newChange starts a write that applies only if the subject is still in this state. It also stores Own.
+func (s *subjectState) newChange() store.SubjectChange {
+	return store.SubjectChange{Call: uuid.New(), Subject: s.name, Revisions: s.Revisions, Settings: Encode(s.Own)}
 }
 
 func (s *subjectState) nextVersion() (int32, error) {
@@ -64,18 +75,14 @@ func (s *Service) change(ctx context.Context, subject string, attempt func(*subj
 	})
 }
 
-// write runs a statement that begins with registry_begin.
-func write(ctx context.Context, s *Service, query *store.Statement, args store.Args) (outcome, error) {
-	var rows []outcome
-	err := s.call(ctx, s.writes, func() (err error) {
-		rows, err = store.Query[outcome](ctx, s.db, query, args)
+// write calls a method of the store that changes a subject.
+func (s *Service) write(ctx context.Context, change func() (store.SubjectChanged, error)) (result store.SubjectChanged, err error) {
+	err = s.call(ctx, s.writes, func() (err error) {
+		result, err = change()
 		return err
 	})
-	if err != nil {
-		return outcome{}, err
+	if result.Status == "stale" {
+		return store.SubjectChanged{}, errStale
 	}
-	if rows[0].Status == "stale" {
-		return outcome{}, errStale
-	}
-	return rows[0], nil
+	return result, err
 }

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/google/uuid"
-
 	"queenmq/queen/access"
 	"queenmq/store"
 )
@@ -32,16 +30,8 @@ func (c Caller) Delete(ctx context.Context, subject string, number int32, perman
 		if number == 0 {
 			state.Own = Settings{}
 		}
-		first, last := deleted[0].Number, deleted[len(deleted)-1].Number
-		result, err := write(ctx, c.Service, store.RegistryDeleteSQL, store.Args{
-			{"call", uuid.New()},
-			{"subject", subject},
-			{"revisions", state.Revisions},
-			{"settings", state.Own},
-			{"first", first},
-			{"last", last},
-			{"permanent", permanent},
-		})
+		change, first, last := state.newChange(), deleted[0].Number, deleted[len(deleted)-1].Number
+		result, err := c.write(ctx, func() (store.SubjectChanged, error) { return c.db.DeleteSchemas(ctx, change, first, last, permanent) })
 		if result.Status == "referenced" {
 			return c.referenced(ctx, subject, result.ID, permanent)
 		}

@@ -3,7 +3,6 @@
 // store/schema/functions/registry/README.md.
 //
 //	service.go          Service, and its calls to the store
-//	statements.go       the SQL statements
 //	schema.go           schemas, versions and the names of subjects
 //	errors.go           refusals, with Confluent's codes
 //	permissions.go      who may use a subject

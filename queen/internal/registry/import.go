@@ -36,10 +36,7 @@ func (c Caller) BeginImport(ctx context.Context) error {
 	if err := c.require(access.Alter, Global); err != nil {
 		return err
 	}
-	return c.call(ctx, c.writes, func() error {
-		_, err := store.Query[bool](ctx, c.db, store.RegistrySkipIDsSQL, nil)
-		return err
-	})
+	return c.call(ctx, c.writes, func() error { return c.db.SkipSchemaIDs(ctx) })
 }
 
 // Import stores a version with its id and GUID, without a compatibility check. It neither deletes nor restores
@@ -117,7 +114,7 @@ func (req *Import) identity() (uuid.NullUUID, error) {
 // place gives an imported entry a version number if it has none. It returns the stored version with that number, or nil.
 func (s *Service) place(ctx context.Context, state *subjectState, e *Entry) (*Version, error) {
 	if e.Number <= 0 {
-		entries, err := read[Entry](ctx, s, store.RegistryVersionsOfSchemaSQL, store.Args{{"id", e.ID}})
+		entries, err := s.readEntries(ctx, func() ([]store.SubjectVersion, error) { return s.db.VersionsOfSchema(ctx, e.ID) })
 		if err != nil {
 			return nil, err
 		}
@@ -141,7 +138,7 @@ func (s *Service) place(ctx context.Context, state *subjectState, e *Entry) (*Ve
 // claim returns the fingerprint to store an import with, and the status of registry_conflict.
 func (l loader) claim(ctx context.Context, req Import, guid uuid.NullUUID, schema *candidate) (fingerprint uuid.UUID, status string, _ error) {
 	fingerprint = schema.fingerprint()
-	owner, err := readVersion(ctx, l.Service, store.RegistrySchemaSQL, store.Args{{"id", req.ID}})
+	owner, err := l.readVersion(ctx, func() (*store.StoredSchema, error) { return l.db.SchemaByID(ctx, req.ID) })
 	switch {
 	case err != nil:
 		return fingerprint, "", err
@@ -155,13 +152,10 @@ func (l loader) claim(ctx context.Context, req Import, guid uuid.NullUUID, schem
 			return fingerprint, "id_taken", err
 		}
 	}
-	conflict, err := read[string](ctx, l.Service, store.RegistryConflictSQL, store.Args{
-		{"id", req.ID}, {"guid", guid}, {"fingerprint", fingerprint}, {"reuse", req.ReuseDeletedIDs},
+	conflict, err := read(ctx, l.Service, func() (string, error) {
+		return l.db.ImportConflict(ctx, req.ID, guid, fingerprint, req.ReuseDeletedIDs)
 	})
-	if err != nil {
-		return fingerprint, "", err
-	}
-	return fingerprint, conflict[0], nil
+	return fingerprint, conflict, err
 }
 
 // conflict translates a result of registry_conflict.

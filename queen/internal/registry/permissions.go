@@ -46,12 +46,6 @@ func TopicOf(subject string) (topic string, shared bool) {
 	return subject[:hyphen], false
 }
 
-// subjectUsers is a row of store.RegistryUsersSQL.
-type subjectUsers struct {
-	Subject string
-	Users   []string
-}
-
 // readable removes the entries whose subjects the client may not read. Reading needs Describe on the subject's topic. A shared
 // subject is also open to the readers of a subject that refers to it, unless an ACL denies that. A new reference needs the
 // permission to read its subject, so a producer cannot open one in this way.
@@ -68,7 +62,7 @@ func (c Caller) readable(ctx context.Context, entries []Entry) ([]Entry, error) 
 		}
 	}
 	for subjects := range slices.Chunk(undecided, EntriesPerCall) {
-		rows, err := read[subjectUsers](ctx, c.Service, store.RegistryUsersSQL, store.Args{{"subjects", subjects}})
+		rows, err := read(ctx, c.Service, func() ([]store.SubjectUsers, error) { return c.db.SubjectUsers(ctx, subjects) })
 		if err != nil {
 			return nil, err
 		}

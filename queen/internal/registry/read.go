@@ -27,19 +27,29 @@ const (
 	smallBytesMax  = format.BytesMax / EntriesPerCall
 )
 
-// readVersion returns the one row of a statement, or nil.
-func readVersion(ctx context.Context, s *Service, query *store.Statement, args store.Args) (*Version, error) {
-	rows, err := read[versionRow](ctx, s, query, args)
-	if err != nil || len(rows) == 0 {
-		return nil, err
+// readEntries is read for a list of versions.
+func (s *Service) readEntries(ctx context.Context, query func() ([]store.SubjectVersion, error)) ([]Entry, error) {
+	rows, err := read(ctx, s, query)
+	entries := make([]Entry, len(rows))
+	for i, row := range rows {
+		entries[i] = Entry(row)
 	}
-	return rows[0].decode()
+	return entries, err
 }
 
-func (row *versionRow) decode() (*Version, error) {
+// readVersion is read for one version. It returns nil if there is none.
+func (s *Service) readVersion(ctx context.Context, query func() (*store.StoredSchema, error)) (*Version, error) {
+	row, err := read(ctx, s, query)
+	if row == nil {
+		return nil, err
+	}
+	return decodeVersion(row)
+}
+
+func decodeVersion(row *store.StoredSchema) (*Version, error) {
 	var stored document
 	err := json.Unmarshal(row.Document, &stored)
-	return &Version{Entry: row.Entry, GUID: row.GUID.String(), Schema: stored.Schema, fingerprint: row.Fingerprint, numbered: stored.Numbered}, err
+	return &Version{Entry: Entry(row.SubjectVersion), GUID: row.GUID.String(), Schema: stored.Schema, fingerprint: row.Fingerprint, numbered: stored.Numbered}, err
 }
 
 // findVersion returns a version, or nil. number may be Latest, and deleted includes soft-deleted versions.
@@ -48,13 +58,13 @@ func (s *Service) findVersion(ctx context.Context, subject string, number int32,
 	if number == Latest {
 		last = math.MaxInt32
 	}
-	return readVersion(ctx, s, store.RegistryVersionSQL, store.Args{{"subject", subject}, {"first", number}, {"last", last}, {"deleted", deleted}})
+	return s.readVersion(ctx, func() (*store.StoredSchema, error) { return s.db.NewestVersion(ctx, subject, number, last, deleted) })
 }
 
 // findNewest passes a subject's versions to match, from the newest down. It returns the first that matches, or nil.
 func (s *Service) findNewest(ctx context.Context, subject string, deleted bool, match func(*Version) (bool, error)) (*Version, error) {
 	for last := int32(math.MaxInt32); ; {
-		v, err := readVersion(ctx, s, store.RegistryVersionSQL, store.Args{{"subject", subject}, {"first", 1}, {"last", last}, {"deleted", deleted}})
+		v, err := s.readVersion(ctx, func() (*store.StoredSchema, error) { return s.db.NewestVersion(ctx, subject, 1, last, deleted) })
 		if err != nil || v == nil {
 			return nil, err
 		}
@@ -119,7 +129,7 @@ func (c Caller) Versions(ctx context.Context, subject string, deleted bool) ([]E
 	if err := c.requireRead(ctx, subject); err != nil {
 		return nil, err
 	}
-	entries, err := read[Entry](ctx, c.Service, store.RegistryVersionsOfSubjectsSQL, store.Args{{"subjects", []string{subject}}})
+	entries, err := c.readEntries(ctx, func() ([]store.SubjectVersion, error) { return c.db.VersionsOfSubjects(ctx, []string{subject}) })
 	entries = slices.DeleteFunc(entries, func(e Entry) bool { return e.Deleted && !deleted })
 	if err == nil && len(entries) == 0 {
 		err = noSubject(subject)
@@ -132,7 +142,7 @@ func (c Caller) Versions(ctx context.Context, subject string, deleted bool) ([]E
 func (c Caller) Subjects(ctx context.Context, prefix string) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
 		for from := prefix; ; {
-			page, err := read[Entry](ctx, c.Service, store.RegistrySubjectsFromSQL, store.Args{{"from", from}, {"limit", subjectsPerCall}})
+			page, err := c.readEntries(ctx, func() ([]store.SubjectVersion, error) { return c.db.SubjectsFrom(ctx, from, subjectsPerCall) })
 			page = slices.DeleteFunc(page, func(e Entry) bool { return !strings.HasPrefix(e.Subject, prefix) })
 			var visible []Entry
 			if err == nil {
@@ -161,27 +171,27 @@ func (c Caller) VersionsOf(ctx context.Context, entries []Entry) ([]Entry, error
 	for _, e := range entries {
 		subjects = append(subjects, e.Subject)
 	}
-	return read[Entry](ctx, c.Service, store.RegistryVersionsOfSubjectsSQL, store.Args{{"subjects", subjects}})
+	return c.readEntries(ctx, func() ([]store.SubjectVersion, error) { return c.db.VersionsOfSubjects(ctx, subjects) })
 }
 
 // Reader returns a function that reads any of the entries, which the caller got from Subjects or VersionsOf. Its first call
 // reads all small schemas with one query. The large ones are read singly, which limits the memory.
 func (c Caller) Reader(ctx context.Context, entries []Entry) func(Entry) (*Version, error) {
-	small := sync.OnceValues(func() ([]versionRow, error) {
+	small := sync.OnceValues(func() ([]store.StoredSchema, error) {
 		var subjects []string
 		var numbers []int32
 		for _, e := range entries {
 			subjects, numbers = append(subjects, e.Subject), append(numbers, e.Number)
 		}
-		return read[versionRow](ctx, c.Service, store.RegistrySmallVersionsSQL, store.Args{{"subjects", subjects}, {"versions", numbers}, {"bytes", smallBytesMax}})
+		return read(ctx, c.Service, func() ([]store.StoredSchema, error) { return c.db.SmallVersions(ctx, subjects, numbers, smallBytesMax) })
 	})
 	return func(e Entry) (*Version, error) {
 		rows, err := small()
 		if err != nil {
 			return nil, err
 		}
-		if i := slices.IndexFunc(rows, func(row versionRow) bool { return row.Subject == e.Subject && row.Number == e.Number }); i >= 0 {
-			return rows[i].decode()
+		if i := slices.IndexFunc(rows, func(row store.StoredSchema) bool { return row.Subject == e.Subject && row.Number == e.Number }); i >= 0 {
+			return decodeVersion(&rows[i])
 		}
 		return c.Version(ctx, e.Subject, e.Number, true)
 	}
@@ -197,21 +207,25 @@ type Summary struct {
 
 // Summarize describes entries that the caller got from Subjects or VersionsOfSchema, with one query.
 func (c Caller) Summarize(ctx context.Context, entries []Entry) (summaries []Summary, _ error) {
-	var args summaryArgs
+	var subjects []string
+	var ids []int32
 	for _, e := range entries {
-		args.Subjects, args.IDs = append(args.Subjects, e.Subject), append(args.IDs, e.ID)
+		subjects, ids = append(subjects, e.Subject), append(ids, e.ID)
 	}
-	rows, err := read[summaryRow](ctx, c.Service, store.RegistrySummariesSQL, store.Args{{"subjects", args.Subjects}, {"ids", args.IDs}})
+	rows, err := read(ctx, c.Service, func() ([]store.SubjectSummary, error) { return c.db.SubjectSummaries(ctx, subjects, ids) })
 	for i, row := range rows {
-		state := subjectState{Own: row.Own, Global: row.Global}
-		summaries = append(summaries, Summary{entries[i], row.Type, state.effective().Level, row.Own.Level != ""})
+		var state subjectState
+		if err := state.decodeSettings(row.SubjectSettings); err != nil {
+			return nil, err
+		}
+		summaries = append(summaries, Summary{entries[i], row.Type, state.effective().Level, state.Own.Level != ""})
 	}
 	return summaries, err
 }
 
 // SchemaByID returns a schema, without a subject or a version number. The caller must be allowed to read one of its subjects.
 func (c Caller) SchemaByID(ctx context.Context, id int32) (*Version, error) {
-	v, err := readVersion(ctx, c.Service, store.RegistrySchemaSQL, store.Args{{"id", id}})
+	v, err := c.readVersion(ctx, func() (*store.StoredSchema, error) { return c.db.SchemaByID(ctx, id) })
 	if err != nil || v == nil {
 		return nil, cmp.Or(err, noSchema(id))
 	}
@@ -226,7 +240,7 @@ func (c Caller) SchemaByID(ctx context.Context, id int32) (*Version, error) {
 
 // takeStoredSchema gives a new version the spelling that its id was first stored with, which is the one that consumers get.
 func (s *Service) takeStoredSchema(ctx context.Context, v *Version) error {
-	stored, err := readVersion(ctx, s, store.RegistrySchemaSQL, store.Args{{"id", v.ID}})
+	stored, err := s.readVersion(ctx, func() (*store.StoredSchema, error) { return s.db.SchemaByID(ctx, v.ID) })
 	if stored != nil {
 		v.Schema = stored.Schema
 	}
@@ -245,7 +259,7 @@ func (c Caller) requireUsableRules(ctx context.Context, v *Version, sent Schema)
 
 // VersionsOfSchema lists the versions with a schema that the caller may read, including soft-deleted ones. It fails if there is none.
 func (c Caller) VersionsOfSchema(ctx context.Context, id int32) ([]Entry, error) {
-	entries, err := read[Entry](ctx, c.Service, store.RegistryVersionsOfSchemaSQL, store.Args{{"id", id}})
+	entries, err := c.readEntries(ctx, func() ([]store.SubjectVersion, error) { return c.db.VersionsOfSchema(ctx, id) })
 	if err != nil || len(entries) == 0 {
 		return nil, cmp.Or(err, noSchema(id))
 	}
@@ -265,7 +279,7 @@ func (c Caller) VersionsOfSchema(ctx context.Context, id int32) ([]Entry, error)
 
 // IDs lists the ids of the schemas with a GUID that the caller may read. It fails if there is none.
 func (c Caller) IDs(ctx context.Context, guid uuid.UUID) (readable []int32, _ error) {
-	ids, err := read[int32](ctx, c.Service, store.RegistryIDsOfGUIDSQL, store.Args{{"guid", guid}})
+	ids, err := read(ctx, c.Service, func() ([]int32, error) { return c.db.SchemaIDs(ctx, guid) })
 	for _, id := range ids {
 		_, err = c.SchemaByID(ctx, id)
 		if err == nil {
@@ -287,5 +301,5 @@ func (c Caller) Referrers(ctx context.Context, subject string, number int32) ([]
 	if err != nil {
 		return nil, err
 	}
-	return read[int32](ctx, c.Service, store.RegistryReferrersSQL, store.Args{{"subject", subject}, {"version", v.Number}})
+	return read(ctx, c.Service, func() ([]int32, error) { return c.db.SchemaReferrers(ctx, subject, v.Number) })
 }

@@ -25,6 +25,11 @@ type resolvedReference struct {
 	Fingerprint uuid.UUID `json:"fingerprint"`
 }
 
+type versionKey struct {
+	Subject string `json:"subject"`
+	Version int32  `json:"version"`
+}
+
 // loader finds referenced versions for one request.
 type loader struct {
 	Caller

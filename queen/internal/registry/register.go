@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/google/uuid"
-
 	"queenmq/queen/access"
 	"queenmq/store"
 )
@@ -155,7 +153,9 @@ func (l loader) match(ctx context.Context, subject string, schema Schema, delete
 func (l loader) matchContent(ctx context.Context, subject string, wanted *candidate, deleted bool) (*Version, error) {
 	var newest *Version
 	for last := int32(math.MaxInt32); ; {
-		v, err := readVersion(ctx, l.Service, store.RegistryVersionByKeySQL, store.Args{{"key", wanted.lookupKey(subject)}, {"last", last}, {"deleted", deleted}})
+		v, err := l.readVersion(ctx, func() (*store.StoredSchema, error) {
+			return l.db.VersionByKey(ctx, wanted.lookupKey(subject), last, deleted)
+		})
 		if err != nil || v == nil {
 			return newest, err
 		}
@@ -183,31 +183,17 @@ func (c *candidate) referencesIn(v *Version) bool {
 	return !slices.ContainsFunc(c.References, func(r Reference) bool { return !slices.Contains(v.References, r) })
 }
 
-func (c *candidate) addArgs(state *subjectState, number int32, numbered bool) addArgs {
+func (c *candidate) addArgs(state *subjectState, number int32, numbered bool) store.NewSchema {
 	stored := document{c.Schema, numbered}
 	stored.Metadata = stored.Metadata.orNil()
-	return addArgs{
-		Call: uuid.New(), Subject: state.name, Revisions: state.Revisions, Settings: state.Own,
-		Version: number, LookupKey: c.lookupKey(state.name), Fingerprint: c.fingerprint(), Document: string(Encode(stored)), References: c.resolved,
+	return store.NewSchema{
+		SubjectChange: state.newChange(),
+		Version:       number, LookupKey: c.lookupKey(state.name), Fingerprint: c.fingerprint(), Document: string(Encode(stored)), References: Encode(c.resolved),
 	}
 }
 
-func (s *Service) addVersion(ctx context.Context, args addArgs) (outcome, error) {
-	return write(ctx, s, store.RegistryAddSQL, store.Args{
-		{"call", args.Call},
-		{"subject", args.Subject},
-		{"revisions", args.Revisions},
-		{"settings", args.Settings},
-		{"version", args.Version},
-		{"lookup_key", args.LookupKey},
-		{"fingerprint", args.Fingerprint},
-		{"document", args.Document},
-		{"references", args.References},
-		{"id", args.ID},
-		{"guid", args.GUID},
-		{"deleted", args.Deleted},
-		{"reuse", args.Reuse},
-	})
+func (s *Service) addVersion(ctx context.Context, args store.NewSchema) (store.SubjectChanged, error) {
+	return s.write(ctx, func() (store.SubjectChanged, error) { return s.db.AddSchema(ctx, &args) })
 }
 
 // Lookup returns the version of a subject that has a schema. It may store another form of that version; see addForm.

@@ -61,13 +61,13 @@ func (s slots) run(ctx context.Context, f func() error) error {
 	}
 }
 
-// read runs a statement that changes nothing.
-func read[Row any](ctx context.Context, s *Service, query *store.Statement, args store.Args) (rows []Row, err error) {
+// read calls a method of the store that changes nothing.
+func read[T any](ctx context.Context, s *Service, query func() (T, error)) (result T, err error) {
 	err = s.call(ctx, s.reads, func() (err error) {
-		rows, err = store.Query[Row](ctx, s.db, query, args)
+		result, err = query()
 		return err
 	})
-	return rows, err
+	return result, err
 }
 
 // call retries an idempotent store call until ctx ends. Serializers give up after few attempts, and

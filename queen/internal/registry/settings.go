@@ -7,8 +7,6 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/google/uuid"
-
 	"queenmq/queen/access"
 	"queenmq/queen/internal/registry/format"
 	"queenmq/store"
@@ -158,9 +156,8 @@ func (c Caller) configure(ctx context.Context, subject string, edit func(*subjec
 		if err := edit(state); err != nil {
 			return err
 		}
-		_, err := write(ctx, c.Service, store.RegistryConfigureSQL, store.Args{
-			{"call", uuid.New()}, {"subject", subject}, {"revisions", state.Revisions}, {"settings", state.Own},
-		})
+		change := state.newChange()
+		_, err := c.write(ctx, func() (store.SubjectChanged, error) { return c.db.ConfigureSubject(ctx, change) })
 		if err == nil {
 			c.logChange("changed the settings of the schema registry", subject, "settings", string(Encode(state.Own)))
 		}

@@ -3,7 +3,6 @@ package share
 import (
 	"context"
 	"slices"
-	"time"
 
 	"github.com/google/uuid"
 
@@ -12,135 +11,29 @@ import (
 	"queenmq/store"
 )
 
-// fastArgs holds the parameters of share_apply_fast. That function's SQL file describes them.
-type fastArgs struct {
-	Queue       int64
-	Group, Kind string
-	Wait, Rated bool
-
-	Call, Reset                    [][16]byte
-	Partition, First, Last, Latest []int64
-	Epoch, Total, LocksMax         []int32
-
-	Acks              []int32
-	AckMember         []string
-	AckFirst, AckLast []int64
-
-	Wants, Skip, Records []int32
-	Member               []string
-	Session              [][16]byte
-	LockMs               []int64
-	DeadLetter           []bool
-
-	KeysAt []int32
-	Keys   []int64
-}
-
-// fastRow is a result row of share_apply_fast. There is one for each write that it has applied.
-type fastRow struct {
-	Call                                      int32
-	Refused                                   []int32
-	NextBefore, UnfinishedBefore              int64
-	Paused                                    bool
-	Reset                                     [16]byte
-	Version, Start, Next, Unfinished, Waiting int64
-	Now                                       time.Time
-	Due                                       *time.Time
-	StoredEpoch                               int32
-	LogStart, LogEnd                          int64
-	OpenFrom, LastAbort                       *int64
-}
-
 // suitsOne reports whether share_apply_one can take a write. It creates no state, and adds to no earlier grant of a lease.
 func suitsOne(w *write) bool {
 	addsToLease := func(want store.ShareWant) bool { return !want.First && w.call.Kind == store.GroupUnordered }
 	return w.call.Reset != uuid.Nil && !slices.ContainsFunc(w.call.Wants, addsToLease)
 }
 
-// applyMany calls share_apply_fast.
-func applyMany(ctx context.Context, db *store.DB, a fastArgs) ([]fastRow, error) {
-	return store.Query[fastRow](ctx, db, store.ShareApplyFastSQL, store.Args{
-		{"queue", a.Queue},
-		{"group", a.Group},
-		{"kind", a.Kind},
-		{"wait", a.Wait},
-		{"call", a.Call},
-		{"reset", a.Reset},
-		{"partition", a.Partition},
-		{"first", a.First},
-		{"last", a.Last},
-		{"latest", a.Latest},
-		{"epoch", a.Epoch},
-		{"total", a.Total},
-		{"locks_max", a.LocksMax},
-		{"acks", a.Acks},
-		{"ack_member", a.AckMember},
-		{"ack_first", a.AckFirst},
-		{"ack_last", a.AckLast},
-		{"wants", a.Wants},
-		{"skip", a.Skip},
-		{"records", a.Records},
-		{"member", a.Member},
-		{"session", a.Session},
-		{"lock_ms", a.LockMs},
-		{"dead_letter", a.DeadLetter},
-		{"keys_at", a.KeysAt},
-		{"rated", a.Rated},
-		{"keys", a.Keys},
-	})
-}
-
-// applyOne is applyMany for the arguments of one write.
-func applyOne(ctx context.Context, db *store.DB, a fastArgs) ([]fastRow, error) {
-	rows, err := store.Query[*fastRow](ctx, db, store.ShareApplyOneSQL, store.Args{
-		{"queue", a.Queue},
-		{"group", a.Group},
-		{"kind", a.Kind},
-		{"wait", a.Wait},
-		{"key_order", a.KeysAt != nil},
-		{"call", a.Call[0]},
-		{"reset", a.Reset[0]},
-		{"partition", a.Partition[0]},
-		{"first", a.First[0]},
-		{"last", a.Last[0]},
-		{"latest", a.Latest[0]},
-		{"epoch", a.Epoch[0]},
-		{"total", a.Total[0]},
-		{"locks_max", a.LocksMax[0]},
-		{"ack_member", a.AckMember},
-		{"member", a.Member},
-		{"ack_first", a.AckFirst},
-		{"ack_last", a.AckLast},
-		{"lock_ms", a.LockMs},
-		{"keys", a.Keys},
-		{"skip", a.Skip},
-		{"records", a.Records},
-		{"session", a.Session},
-		{"dead_letter", a.DeadLetter},
-	})
-	if err != nil || rows[0] == nil {
-		return nil, err
-	}
-	return []fastRow{*rows[0]}, nil
-}
-
 // callFast calls share_apply_fast or share_apply_one, and sets the results of the writes that it has applied.
 // Each write must have a plan.
 func callFast(ctx context.Context, db *store.DB, key groupKey, wait, rated bool, writes []*write) error {
-	args := fastArgs{Queue: key.queue, Group: key.name, Kind: string(key.kind), Wait: wait, Rated: rated, Acks: []int32{1}, Wants: []int32{1}}
+	args := store.FastShareCall{Queue: key.queue, Group: key.name, Kind: string(key.kind), Wait: wait, Rated: rated, Acks: []int32{1}, Wants: []int32{1}}
 	// One call cannot mix writes with and without keys, so the first write decides and those that differ are skipped.
 	// Writes differ only just after the group's order has changed.
 	byKey := len(writes) > 0 && writes[0].before.KeyOrder
 	writes = slices.DeleteFunc(slices.Clone(writes), func(w *write) bool { return w.before.KeyOrder != byKey })
 	for _, w := range writes {
-		args.add(w)
+		addWrite(&args, w)
 	}
 	epoch := db.Incarnation().Epoch
-	apply := applyMany
+	apply := db.ApplyShareFast
 	if len(writes) == 1 && suitsOne(writes[0]) {
-		apply = applyOne
+		apply = db.ApplyShareOne
 	}
-	rows, err := apply(ctx, db, args)
+	rows, err := apply(ctx, &args)
 	if err != nil {
 		return err
 	}
@@ -148,8 +41,8 @@ func callFast(ctx context.Context, db *store.DB, key groupKey, wait, rated bool,
 		row := &rows[i]
 		w := writes[row.Call-1]
 		w.applied, w.fast, w.unfinishedBefore = true, true, row.UnfinishedBefore
-		w.result = row.result(w, args.Acks[row.Call-1])
-		w.result.State = row.state(key.kind, epoch)
+		w.result = fastResult(row, w, args.Acks[row.Call-1])
+		w.result.State = fastState(row, key.kind, epoch)
 		w.result.State.KeyOrder = byKey
 		if w.before.Limits.Partition == string(queentype.LimitPartitionRate) && w.before.partitionWait() > 0 { // an ack does not end it
 			w.result.State.Limits = store.LimitsReached{Partition: w.before.Limits.Partition, PartitionUntil: w.before.Limits.PartitionUntil}
@@ -158,7 +51,7 @@ func callFast(ctx context.Context, db *store.DB, key groupKey, wait, rated bool,
 	return nil
 }
 
-func (a *fastArgs) add(w *write) {
+func addWrite(a *store.FastShareCall, w *write) {
 	for _, ack := range w.plan.acks {
 		a.AckMember, a.AckFirst, a.AckLast = append(a.AckMember, ack.member), append(a.AckFirst, ack.first), append(a.AckLast, ack.last)
 	}
@@ -182,9 +75,9 @@ func (a *fastArgs) add(w *write) {
 	a.Total, a.LocksMax = append(a.Total, total), append(a.LocksMax, int32(w.plan.locksMax))
 }
 
-// result converts the row to the result of w. firstAck is the position of w's first ack among all acks of the call,
+// fastResult converts a row to the result of w. firstAck is the position of w's first ack among all acks of the call,
 // counted from 1.
-func (r *fastRow) result(w *write, firstAck int32) store.ShareResult {
+func fastResult(r *store.FastShareRow, w *write, firstAck int32) store.ShareResult {
 	wants := len(w.call.Wants)
 	out := store.ShareResult{
 		Acked: slices.Repeat([]bool{true}, len(w.call.Acks)), Done: make([]bool, len(w.call.Done)),
@@ -203,8 +96,8 @@ func (r *fastRow) result(w *write, firstAck int32) store.ShareResult {
 	return out
 }
 
-// state returns the partition's state. epoch is the database epoch that the broker knew before the call.
-func (r *fastRow) state(kind store.GroupKind, epoch int32) store.ShareState {
+// fastState returns the partition's state. epoch is the database epoch that the broker knew before the call.
+func fastState(r *store.FastShareRow, kind store.GroupKind, epoch int32) store.ShareState {
 	return store.ShareState{
 		Kind: kind, Paused: r.Paused, Reset: r.Reset, Version: r.Version, Start: r.Start, Next: r.Next, Unfinished: r.Unfinished, Waiting: r.Waiting,
 		Now: r.Now, Due: dbcall.TimeOrZero(r.Due), Epoch: min(epoch, r.StoredEpoch), StoredEpoch: r.StoredEpoch,

@@ -1,6 +1,10 @@
 package storagelimit
 
-import "maps"
+import (
+	"maps"
+
+	"queenmq/store"
+)
 
 // PostgreSQL shows its free space maps only to a superuser, so the reusable space of a file is estimated in two ways,
 // and the lower result counts:
@@ -27,29 +31,11 @@ const (
 	overheadMax = 8
 )
 
-// partID names a part of a table. Space that is free in one part is of no use to another.
-type partID struct{ Table, Kind string }
+// presentRows counts the live and dead rows. Only its changes have a meaning, because the counters can be reset.
+func presentRows(p store.TablePart) int64 { return p.Inserted - p.Deleted + p.Dead }
 
-// part is a row of the statement storage_files.
-type part struct {
-	partID
-	Bytes                   int64
-	Inserted, Deleted, Dead int64
-	Vacuumed                bool // since the counters were reset. Until then, Dead may lack older rows
-	Owned                   bool // this role can vacuum it
-}
-
-// present counts the live and dead rows. Only its changes have a meaning, because the counters can be reset.
-func (p *part) present() int64 { return p.Inserted - p.Deleted + p.Dead }
-
-// sampled is a row of the statement storage_sample.
-type sampled struct {
-	Queue                       *string
-	Rows, HeapBytes, ToastBytes int64
-}
-
-// in returns the rows and bytes that are in a part of the given kind. Indexes are taken to be as large as the heap.
-func (s *sampled) in(kind string) (rows, bytes float64) {
+// sampledIn returns the rows and bytes that are in a part of the given kind. Indexes are taken to be as large as the heap.
+func sampledIn(s *store.TableSample, kind string) (rows, bytes float64) {
 	if kind == toast {
 		return float64(s.ToastBytes) / chunkBytes, float64(s.ToastBytes) * toastOverhead
 	}
@@ -58,26 +44,26 @@ func (s *sampled) in(kind string) (rows, bytes float64) {
 
 // history is what earlier measurements have shown about a part.
 type history struct {
-	last   part
+	last   store.TablePart
 	size   int64 // of the file when it last grew or shrank
 	grew   bool
 	fullAt int64 // if it grew: the highest value of present since then
 }
 
 // observe records a measurement.
-func (h *history) observe(p part) {
+func (h *history) observe(p store.TablePart) {
 	switch {
 	case p.Inserted < h.last.Inserted || p.Vacuumed != h.last.Vacuumed: // a crash or a failover resets the counters
 		h.size, h.grew = p.Bytes, false
 	case p.Bytes > h.size+h.size/64+64<<10: // less growth also happens beside reusable space
-		h.size, h.grew, h.fullAt = p.Bytes, true, h.last.present()
+		h.size, h.grew, h.fullAt = p.Bytes, true, presentRows(h.last)
 	}
-	h.size, h.fullAt, h.last = min(h.size, p.Bytes), max(h.fullAt, p.present()), p
+	h.size, h.fullAt, h.last = min(h.size, p.Bytes), max(h.fullAt, presentRows(p)), p
 }
 
 // used returns the bytes of the part that cannot be reused, and how many of them are dead rows.
-func (h *history) used(total *sampled) (used, dead float64) {
-	rows, live := total.in(h.last.Kind)
+func (h *history) used(total *store.TableSample) (used, dead float64) {
+	rows, live := sampledIn(total, h.last.Kind)
 	rowBytes := float64(deadRowBytes)
 	if h.last.Kind == toast {
 		rowBytes = chunkBytes
@@ -87,7 +73,7 @@ func (h *history) used(total *sampled) (used, dead float64) {
 	size, dead := float64(h.last.Bytes), float64(h.last.Dead)*rowBytes
 	used = live + dead
 	if h.grew {
-		kept, removed := rows+float64(h.last.Dead), float64(h.fullAt-h.last.present())
+		kept, removed := rows+float64(h.last.Dead), float64(h.fullAt-presentRows(h.last))
 		used = max(used, size*(1-removed/max(kept+removed, 1)))
 	}
 	used = min(used, size)
@@ -109,31 +95,31 @@ func (u *usage) short(limit int64) bool { return u.free < limit/4 }
 
 // estimator turns measurements into usage. The zero value is ready to use.
 type estimator struct {
-	parts map[partID]*history
+	parts map[store.PartID]*history
 	// base is nil unless the files are beyond the limit. It has the size with which each part, by its key, passed the limit.
 	base   map[string]int64
 	queues map[string]int64 // of the last estimate
 }
 
-func (id partID) key() string { return id.Table + " " + id.Kind }
+func partKey(id store.PartID) string { return id.Table + " " + id.Kind }
 
 // observe records the files. A part that is missing keeps its last values.
-func (e *estimator) observe(limit int64, parts []part) {
+func (e *estimator) observe(limit int64, parts []store.TablePart) {
 	if e.parts == nil {
-		e.parts = map[partID]*history{}
+		e.parts = map[store.PartID]*history{}
 	}
 	for _, p := range parts {
-		if e.parts[p.partID] == nil {
-			e.parts[p.partID] = &history{last: p, size: p.Bytes}
+		if e.parts[p.PartID] == nil {
+			e.parts[p.PartID] = &history{last: p, size: p.Bytes}
 		}
-		e.parts[p.partID].observe(p)
+		e.parts[p.PartID].observe(p)
 	}
 	files, sizes, unseen := int64(0), map[string]int64{}, maps.Clone(e.base)
 	for id, h := range e.parts {
 		files += h.last.Bytes
-		delete(unseen, id.key())
+		delete(unseen, partKey(id))
 		if h.last.Bytes > baseBytesMin {
-			sizes[id.key()] = h.last.Bytes
+			sizes[partKey(id)] = h.last.Bytes
 		}
 	}
 	for _, bytes := range unseen { // it was locked whenever this broker looked
@@ -147,7 +133,7 @@ func (e *estimator) observe(limit int64, parts []part) {
 }
 
 // estimate takes the samples by table, each with the totals first. A table without one counts as full.
-func (e *estimator) estimate(limit int64, parts []part, samples map[string][]sampled) usage {
+func (e *estimator) estimate(limit int64, parts []store.TablePart, samples map[string][]store.TableSample) usage {
 	e.observe(limit, parts)
 	u, allDead := usage{queues: map[string]int64{}, excessOf: map[string]int64{}, dead: map[string]int64{}}, int64(0)
 	reserved := int64(0) // for the messages of timers and outbox rows
@@ -161,14 +147,14 @@ func (e *estimator) estimate(limit int64, parts []part, samples map[string][]sam
 		sample, excess := samples[id.Table], 0.0
 		if len(sample) > 0 {
 			used, dead = h.used(&sample[0])
-			_, sampled = sample[0].in(id.Kind)
+			_, sampled = sampledIn(&sample[0], id.Kind)
 			sample = sample[1:]
 		}
 		if e.base != nil {
-			excess = max(used-float64(max(e.base[id.key()], baseBytesMin)), 0)
+			excess = max(used-float64(max(e.base[partKey(id)], baseBytesMin)), 0)
 		}
 		for _, q := range sample {
-			_, own := q.in(id.Kind)
+			_, own := sampledIn(&q, id.Kind)
 			u.queues[*q.Queue] += int64(copies * own * min((used-dead)/max(sampled, 1), overheadMax))
 			u.excessOf[*q.Queue] += int64(excess * own / max(sampled, 1))
 		}

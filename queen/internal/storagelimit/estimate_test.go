@@ -5,28 +5,30 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"queenmq/store"
 )
 
 const mib = 1 << 20
 
 // toastOf is a TOAST table of so many MiB, with counters in MiB of rows.
-func toastOf(table string, size, inserted, deleted, dead int64) part {
+func toastOf(table string, size, inserted, deleted, dead int64) store.TablePart {
 	const rows = mib / chunkBytes
-	return part{partID: partID{table, toast}, Bytes: size * mib, Inserted: inserted * rows, Deleted: deleted * rows, Dead: dead * rows, Vacuumed: true, Owned: true}
+	return store.TablePart{PartID: store.PartID{Table: table, Kind: toast}, Bytes: size * mib, Inserted: inserted * rows, Deleted: deleted * rows, Dead: dead * rows, Vacuumed: true, Owned: true}
 }
 
 // live is a sample that finds so many MiB, all of one queue.
-func live(size int64) []sampled {
+func live(size int64) []store.TableSample {
 	bytes := int64(float64(size*mib) / toastOverhead)
-	return []sampled{{ToastBytes: bytes}, {Queue: new("q"), ToastBytes: bytes}}
+	return []store.TableSample{{ToastBytes: bytes}, {Queue: new("q"), ToastBytes: bytes}}
 }
 
 func TestUsedSpaceFollowsATable(t *testing.T) {
-	unvacuumed := func(p part) part { p.Vacuumed = false; return p }
+	unvacuumed := func(p store.TablePart) store.TablePart { p.Vacuumed = false; return p }
 	var e estimator
 	for _, step := range []struct {
 		what              string
-		part              part
+		part              store.TablePart
 		live              int64
 		used, dead, queue int64
 	}{
@@ -41,7 +43,7 @@ func TestUsedSpaceFollowsATable(t *testing.T) {
 		{"", unvacuumed(toastOf("log", 620, 19, 0, 0)), 119, 620, 501, 620},
 		{"after that vacuum the sample decides again", toastOf("log", 620, 19, 0, 0), 119, 119, 0, 119},
 	} {
-		u := e.estimate(700*mib, []part{step.part}, map[string][]sampled{"log": live(step.live)})
+		u := e.estimate(700*mib, []store.TablePart{step.part}, map[string][]store.TableSample{"log": live(step.live)})
 		got, want := []int64{u.used, u.dead["log"], u.queues["q"]}, []int64{step.used, step.dead, step.queue}
 		if !slices.EqualFunc(got, want, func(bytes, size int64) bool { return max(bytes/mib-size, size-bytes/mib) <= 2 }) {
 			t.Errorf("%s: used, dead and queue are %v bytes, want %v MiB", step.what, got, want)
@@ -55,8 +57,8 @@ func TestOnlyTheQueueThatMakesTheFilesOutgrowTheLimitIsRefused(t *testing.T) {
 		file, live int64
 		refused    bool
 	}{{50, 50, false}, {101, 101, false}, {181, 181, false}, {201, 201, true}, {201, 1, false}} {
-		parts := []part{toastOf("log", 900, 0, 0, 0), toastOf("kv", step.file, step.file, step.file-step.live, 0)}
-		u := e.estimate(1000*mib, parts, map[string][]sampled{"log": {{}}, "kv": live(step.live)})
+		parts := []store.TablePart{toastOf("log", 900, 0, 0, 0), toastOf("kv", step.file, step.file, step.file-step.live, 0)}
+		u := e.estimate(1000*mib, parts, map[string][]store.TableSample{"log": {{}}, "kv": live(step.live)})
 		if r := (refusals{}).next(1000*mib, u); r.all || r.any() != step.refused {
 			t.Errorf("%+v: %+v", step, r)
 		}
@@ -66,18 +68,18 @@ func TestOnlyTheQueueThatMakesTheFilesOutgrowTheLimitIsRefused(t *testing.T) {
 func TestFilesOutgrowTheLimitByAtMostAFifth(t *testing.T) {
 	many := live(210)[:1]
 	for i := range 60 {
-		many = append(many, sampled{Queue: new(fmt.Sprint(i)), ToastBytes: many[0].ToastBytes / 60})
+		many = append(many, store.TableSample{Queue: new(fmt.Sprint(i)), ToastBytes: many[0].ToastBytes / 60})
 	}
 	for what, grown := range map[string]struct {
-		part   part
-		sample []sampled
+		part   store.TablePart
+		sample []store.TableSample
 	}{"many queues": {toastOf("kv", 310, 310, 0, 0), many}, "dead rows": {toastOf("kv", 310, 310, 300, 300), live(10)}} {
 		log := toastOf("log", 901, 0, 0, 0)
 		var first estimator
-		first.estimate(1000*mib, []part{log, toastOf("kv", 100, 100, 0, 0)}, nil)
+		first.estimate(1000*mib, []store.TablePart{log, toastOf("kv", 100, 100, 0, 0)}, nil)
 		restarted := estimator{base: first.base} // while the log is locked
-		restarted.estimate(1000*mib, []part{toastOf("kv", 100, 100, 0, 0)}, nil)
-		u := restarted.estimate(1000*mib, []part{log, grown.part}, map[string][]sampled{"log": {{}}, "kv": grown.sample})
+		restarted.estimate(1000*mib, []store.TablePart{toastOf("kv", 100, 100, 0, 0)}, nil)
+		u := restarted.estimate(1000*mib, []store.TablePart{log, grown.part}, map[string][]store.TableSample{"log": {{}}, "kv": grown.sample})
 		if r := (refusals{}).next(1000*mib, u); r.all || !r.outgrown || len(r.brokers) != len(grown.sample)-1 {
 			t.Errorf("%s: %+v", what, r)
 		}
@@ -85,13 +87,13 @@ func TestFilesOutgrowTheLimitByAtMostAFifth(t *testing.T) {
 }
 
 func TestASmallQueueIsNotRefusedForTheRowsOfOthers(t *testing.T) {
-	for what, parts := range map[string][]part{
+	for what, parts := range map[string][]store.TablePart{
 		"dead rows beyond the limit": {toastOf("kv", 901, 0, 0, 0), toastOf("log", 220, 220, 219, 219)},
 		"uncommitted rows":           {toastOf("kv", 1, 0, 0, 0), toastOf("log", 960, 0, 0, 0)},
 	} {
 		var e estimator
-		e.estimate(1000*mib, []part{parts[0], toastOf("log", 100, 0, 0, 0)}, nil)
-		u := e.estimate(1000*mib, parts, map[string][]sampled{"kv": {{}}, "log": live(1)})
+		e.estimate(1000*mib, []store.TablePart{parts[0], toastOf("log", 100, 0, 0, 0)}, nil)
+		u := e.estimate(1000*mib, parts, map[string][]store.TableSample{"kv": {{}}, "log": live(1)})
 		if r := (refusals{}).next(1000*mib, u); r.any() {
 			t.Errorf("%s: %+v", what, r)
 		}
@@ -100,10 +102,10 @@ func TestASmallQueueIsNotRefusedForTheRowsOfOthers(t *testing.T) {
 
 func TestAQueueOfMostlyDeadRowsIsRefusedBeforeASmallOne(t *testing.T) {
 	var e estimator
-	e.estimate(1000*mib, []part{toastOf("kv", 901, 0, 0, 0), toastOf("log", 100, 0, 0, 0)}, nil)
-	sample := []sampled{live(16)[0], live(15)[1], {Queue: new("small"), ToastBytes: mib}}
-	parts := []part{toastOf("kv", 901, 0, 0, 0), toastOf("log", 200, 200, 184, 184)}
-	u := e.estimate(1000*mib, parts, map[string][]sampled{"kv": {{}}, "log": sample})
+	e.estimate(1000*mib, []store.TablePart{toastOf("kv", 901, 0, 0, 0), toastOf("log", 100, 0, 0, 0)}, nil)
+	sample := []store.TableSample{live(16)[0], live(15)[1], {Queue: new("small"), ToastBytes: mib}}
+	parts := []store.TablePart{toastOf("kv", 901, 0, 0, 0), toastOf("log", 200, 200, 184, 184)}
+	u := e.estimate(1000*mib, parts, map[string][]store.TableSample{"kv": {{}}, "log": sample})
 	if r := (refusals{}).next(1000*mib, u); r.all || !slices.Equal(r.brokers, []string{"q"}) {
 		t.Errorf("%+v", r)
 	}
@@ -121,9 +123,9 @@ func TestPublishingTimersRefusesNoSmallQueue(t *testing.T) {
 		{"the files are full", 560, 1, true},
 	} {
 		var e estimator
-		parts := []part{toastOf("timers", 450, 450, 450-step.live, 450-step.live), toastOf("log", step.log, step.log, 0, 0)}
-		sample := append(live(step.log), sampled{Queue: new("small"), ToastBytes: mib})
-		r := (refusals{}).next(1000*mib, e.estimate(1000*mib, parts, map[string][]sampled{"timers": live(step.live), "log": sample}))
+		parts := []store.TablePart{toastOf("timers", 450, 450, 450-step.live, 450-step.live), toastOf("log", step.log, step.log, 0, 0)}
+		sample := append(live(step.log), store.TableSample{Queue: new("small"), ToastBytes: mib})
+		r := (refusals{}).next(1000*mib, e.estimate(1000*mib, parts, map[string][]store.TableSample{"timers": live(step.live), "log": sample}))
 		if r.all != step.all || !slices.Contains(r.brokers, "q") || slices.Contains(r.brokers, "small") != step.all {
 			t.Errorf("%s: %+v", step.what, r)
 		}

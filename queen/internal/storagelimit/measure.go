@@ -8,8 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/google/uuid"
-
 	"queenmq/queen/internal/dbcall"
 	"queenmq/queen/internal/task"
 	"queenmq/store"
@@ -32,27 +30,6 @@ const (
 	roomyShare, roomyRest = 10, 30 * time.Second
 )
 
-type (
-	declared struct {
-		MaxBytes  int64
-		Mine      bool
-		BaseBytes map[string]int64
-	}
-	sampleQuery struct {
-		Table string
-		Pages int
-	}
-	storedReport struct {
-		Instance        uuid.UUID
-		Report          store.StorageUse
-		RefusesAll      bool
-		RefusedQueues   []string
-		PendingBytesMax int64
-		BaseBytes       map[string]int64
-		Advice          map[string]string
-	}
-)
-
 // rounds is the state that one measurement leaves to the next.
 type rounds struct {
 	estimator
@@ -60,14 +37,14 @@ type rounds struct {
 	usage usage
 	last  refusals
 
-	samples      map[string][]sampled // by table
+	samples      map[string][]store.TableSample // by table
 	sampleFailed bool
-	sampledParts map[partID]part // as they were measured before the samples
+	sampledParts map[store.PartID]store.TablePart // as they were measured before the samples
 	sampledAt    time.Time
 	sampleTook   time.Duration
 	written      int64 // bytes admitted since then
 
-	reported   storedReport // zero unless it is stored
+	reported   store.StorageReport // zero unless it is stored
 	reportedAt time.Time
 	// reportedActivity is the sum of the sizes and counters at that time.
 	reportedActivity int64
@@ -75,9 +52,9 @@ type rounds struct {
 
 // CheckServer fails if the server denies a function that the measurement needs. Every write would wait for it in vain.
 func CheckServer(ctx context.Context, db *store.DB) error {
-	_, err := store.Query[part](ctx, db, store.StorageFilesSQL, store.Args{{"tables", store.TableNames()}})
+	_, err := db.TableParts(ctx)
 	if err == nil {
-		_, err = store.Query[sampled](ctx, db, store.StorageSampleSQL, store.Args{{"table", "cluster"}, {"pages", 1}})
+		_, err = db.SampleTable(ctx, "cluster", 1)
 	}
 	if dbcall.IsDenied(err) {
 		return fmt.Errorf("--max-storage cannot measure the tables; grant the missing privilege, or pass --max-storage unlimited: %w", err)
@@ -119,7 +96,7 @@ func (g *Guard) measure(ctx context.Context) (err error) {
 		spent = before.spent.Load()
 	}
 	unstored := g.cfg.Unstored() // first, so that each write is in this count or in the files
-	parts, err := store.Query[part](ctx, g.cfg.DB, store.StorageFilesSQL, store.Args{{"tables", store.TableNames()}})
+	parts, err := g.cfg.DB.TableParts(ctx)
 	if err != nil {
 		return err
 	}
@@ -146,7 +123,7 @@ func (g *Guard) measure(ctx context.Context) (err error) {
 	}
 	g.decide(next)
 	if !limit.Mine {
-		g.reported = storedReport{}
+		g.reported = store.StorageReport{}
 		g.vacuumDue.Store(nil)
 		return err
 	}
@@ -157,7 +134,7 @@ func (g *Guard) measure(ctx context.Context) (err error) {
 // firstDecision admits writes while a broker takes its first samples, which can last seconds. Other brokers already forward
 // their writes to it. It returns nil in later rounds, and if the samples may refuse a queue: the files leave little space,
 // or had outgrown the limit.
-func (g *Guard) firstDecision(limit declared, parts []part, unstored int64) *decision {
+func (g *Guard) firstDecision(limit store.StorageLimit, parts []store.TablePart, unstored int64) *decision {
 	if g.parts != nil || limit.BaseBytes != nil {
 		return nil
 	}
@@ -169,26 +146,17 @@ func (g *Guard) firstDecision(limit declared, parts []part, unstored int64) *dec
 }
 
 // readLimit declares this broker's limit or the default, and adopts the one that applies.
-func (g *Guard) readLimit(ctx context.Context) (declared, error) {
-	deadMs := store.BrokerDeadAfter.Milliseconds()
-	defaults, err := store.Query[int64](ctx, g.cfg.DB, store.StorageDefaultLimitSQL, store.Args{
-		{"instance", g.cfg.Instance},
-		{"stated", g.cfg.MaxBytes != 0},
-		{"dead_ms", deadMs},
-		{"min_bytes", DefaultBytesMin},
-		{"tables", store.TableNames()},
-	})
+func (g *Guard) readLimit(ctx context.Context) (store.StorageLimit, error) {
+	byDefault, err := g.cfg.DB.DefaultStorageLimit(ctx, g.cfg.Instance, g.cfg.MaxBytes != 0, DefaultBytesMin)
 	if err != nil {
-		return declared{}, err
+		return store.StorageLimit{}, err
 	}
-	limits, err := store.Query[declared](ctx, g.cfg.DB, store.StorageLimitDeclareSQL, store.Args{
-		{"instance", g.cfg.Instance}, {"max_bytes", max(g.cfg.MaxBytes, defaults[0])}, {"dead_ms", deadMs},
-	})
+	limit, err := g.cfg.DB.DeclareStorageLimit(ctx, g.cfg.Instance, max(g.cfg.MaxBytes, byDefault))
 	if err != nil {
-		return declared{}, err
+		return store.StorageLimit{}, err
 	}
-	g.setLimit(limits[0].MaxBytes, defaults[0])
-	return limits[0], nil
+	g.setLimit(limit.MaxBytes, byDefault)
+	return limit, nil
 }
 
 func (g *Guard) setLimit(limit, byDefault int64) {
@@ -227,10 +195,10 @@ func (g *Guard) setRefusals(r refusals) {
 }
 
 // samplesAreDue reports whether the tables have changed enough to pay for new samples.
-func (g *Guard) samplesAreDue(parts []part) bool {
+func (g *Guard) samplesAreDue(parts []store.TablePart) bool {
 	grown, files, changed := int64(0), int64(0), false
 	for _, p := range parts {
-		before := g.sampledParts[p.partID]
+		before := g.sampledParts[p.PartID]
 		grown += max(p.Bytes-before.Bytes, 0)
 		files += p.Bytes
 		changed = changed || p != before && (g.samples[p.Table] != nil || p.Bytes >= sampledBytesMin)
@@ -253,14 +221,14 @@ func (g *Guard) samplesAreDue(parts []part) bool {
 }
 
 // sample replaces the samples. A table that is locked, or whose query fails, keeps its last one.
-func (g *Guard) sample(ctx context.Context, parts []part) (failed error) {
+func (g *Guard) sample(ctx context.Context, parts []store.TablePart) (failed error) {
 	began, bytes, files := time.Now(), map[string]int64{}, int64(0)
 	large := map[string]bool{}
 	if g.samples == nil {
-		g.samples, g.sampledParts = map[string][]sampled{}, map[partID]part{}
+		g.samples, g.sampledParts = map[string][]store.TableSample{}, map[store.PartID]store.TablePart{}
 	}
 	for _, p := range parts {
-		g.sampledParts[p.partID] = p
+		g.sampledParts[p.PartID] = p
 		bytes[p.Table] += p.Bytes
 		files += p.Bytes
 		large[p.Table] = large[p.Table] || p.Kind == toast && p.Bytes > g.limit/20
@@ -270,11 +238,11 @@ func (g *Guard) sample(ctx context.Context, parts []part) (failed error) {
 			delete(g.samples, table)
 			continue
 		}
-		q := sampleQuery{table, samplePages}
+		pages := samplePages
 		if large[table] && files > g.limit/2 {
-			q.Pages = samplePagesLarge
+			pages = samplePagesLarge
 		}
-		rows, err := store.Query[sampled](ctx, g.cfg.DB, store.StorageSampleSQL, store.Args{{"table", q.Table}, {"pages", q.Pages}})
+		rows, err := g.cfg.DB.SampleTable(ctx, table, pages)
 		if err != nil {
 			failed = err
 			continue
@@ -287,7 +255,7 @@ func (g *Guard) sample(ctx context.Context, parts []part) (failed error) {
 
 // report stores the last measurement if a refusal or a thousandth of the limit has changed, or the stored one is old.
 // It stores nothing while the tables are idle, because each update leaves a dead row that can cancel queries on a standby.
-func (g *Guard) report(ctx context.Context, parts []part) error {
+func (g *Guard) report(ctx context.Context, parts []store.TablePart) error {
 	var activity int64
 	for _, p := range parts {
 		if p.Table != "broker_beats" {
@@ -295,7 +263,10 @@ func (g *Guard) report(ctx context.Context, parts []part) error {
 		}
 	}
 	was := &g.reported
-	now := storedReport{g.cfg.Instance, report(g.limit, g.usage, g.last), g.last.all, g.last.sql, g.usage.pending + g.usage.free/2, g.base, g.idleGroupAdvice()}
+	now := store.StorageReport{
+		Instance: g.cfg.Instance, Report: report(g.limit, g.usage, g.last), RefusesAll: g.last.all, RefusedQueues: g.last.sql,
+		PendingBytesMax: g.usage.pending + g.usage.free/2, BaseBytes: g.base, Advice: g.idleGroupAdvice(),
+	}
 	sameQueue := func(a, b store.QueueStorage) bool {
 		return a.Refused == b.Refused && (!a.Refused || a.Queue == b.Queue)
 	}
@@ -305,16 +276,8 @@ func (g *Guard) report(ctx context.Context, parts []part) error {
 	if same && (activity == g.reportedActivity || time.Since(g.reportedAt) < reportEvery) {
 		return nil
 	}
-	*was = storedReport{}
-	_, err := store.Query[struct{}](ctx, g.cfg.DB, store.StorageReportSQL, store.Args{
-		{"instance", now.Instance},
-		{"report", now.Report},
-		{"refuses_all", now.RefusesAll},
-		{"refused_queues", now.RefusedQueues},
-		{"pending_bytes_max", now.PendingBytesMax},
-		{"base_bytes", now.BaseBytes},
-		{"advice", now.Advice},
-	})
+	*was = store.StorageReport{}
+	err := g.cfg.DB.ReportStorage(ctx, &now)
 	if err == nil {
 		g.reported, g.reportedAt, g.reportedActivity = now, time.Now(), activity
 	}

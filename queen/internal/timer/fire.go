@@ -88,21 +88,16 @@ func (svc *Scheduler) route(ctx context.Context, due []store.DueTimer) (shares [
 	return shares, svc.postpone(ctx, rejected)
 }
 
-type queueAndKeys struct {
-	Queue string
-	Keys  []string
-}
-
 // dropDeleted leaves out the timers of a missing queue that no longer exist. If they were read just before
 // their queue was deleted, routing them would create it again.
 func (svc *Scheduler) dropDeleted(ctx context.Context, due []store.DueTimer, queue string) ([]store.DueTimer, error) {
-	q := queueAndKeys{Queue: queue}
+	var read []string
 	for i := range due {
 		if due[i].Queue == queue {
-			q.Keys = append(q.Keys, due[i].Key)
+			read = append(read, due[i].Key)
 		}
 	}
-	keys, err := store.Query[string](ctx, svc.db, store.TimersRemainingSQL, store.Args{{"queue", q.Queue}, {"keys", q.Keys}})
+	keys, err := svc.db.RemainingTimers(ctx, queue, read)
 	gone := func(t store.DueTimer) bool { return t.Queue == queue && !slices.Contains(keys, t.Key) }
 	return slices.DeleteFunc(slices.Clone(due), gone), dbcall.Wrap("poll due timers", err)
 }

@@ -48,15 +48,9 @@ type layout struct {
 	partitions int
 }
 
-// position is a place in the firing order of a queue.
-type position struct {
-	Due time.Time
-	Key string
-}
-
 // cursor reads a queue's due timers in order, and fires those of its partitions.
 type cursor struct {
-	after       position
+	after       store.TimerPosition
 	rows        int  // to read next, if more than batchSize
 	skipping    bool // its last read had only timers of other cursors or of failed partitions
 	pausedUntil time.Time
@@ -166,7 +160,7 @@ func (p *pass) owns(c *cursor, s *share) bool {
 }
 
 // read returns the next batch of a cursor, its position after that batch, and whether more timers may be due.
-func (p *pass) read(ctx context.Context, c *cursor) (own []*share, next position, more bool, err error) {
+func (p *pass) read(ctx context.Context, c *cursor) (own []*share, next store.TimerPosition, more bool, err error) {
 	c.skipping = false
 	due, more, err := p.findDue(ctx, store.TimerQuery{Queue: p.queue, After: c.after.Due, AfterKey: c.after.Key}, max(c.rows, batchSize))
 	if err != nil || len(due) == 0 {
@@ -188,11 +182,11 @@ func (p *pass) read(ctx context.Context, c *cursor) (own []*share, next position
 	}
 	own, passed, kept := firstBatch(due, own)
 	last := &due[passed-1]
-	next, more = position{last.DueAt, last.Key}, more || passed < len(due)
+	next, more = store.TimerPosition{Due: last.DueAt, Key: last.Key}, more || passed < len(due)
 	c.rows, c.skipping = min(passed*batchSize/max(kept, 1), readRowsMax), more && kept == 0
 	switch {
 	case !more && -last.Wait < commitSlack: // a timer with an earlier due time may be about to commit
-		next = position{Due: last.DueAt.Add(-last.Wait - commitSlack)}
+		next = store.TimerPosition{Due: last.DueAt.Add(-last.Wait - commitSlack)}
 	case c.skipping && len(all) == 1 && len(all[0].timers) == len(due):
 		next, err = p.skipAlike(ctx, all[0], next)
 	}
@@ -223,37 +217,17 @@ func firstBatch(due []store.DueTimer, shares []*share) (batch []*share, passed, 
 	return batch, passed, kept
 }
 
-// skipQuery has the arguments of the statement timers_skip.
-type skipQuery struct {
-	Queue     string
-	After     time.Time
-	AfterKey  string
-	Partition *string
-	RecordKey []byte
-	Limit     int
-}
-
 // skipAlike moves a position past the timers that directly follow it and have the same partition name or
 // record key as the first timer of s. SQL does that without reading their messages.
-func (p *pass) skipAlike(ctx context.Context, s *share, from position) (position, error) {
+func (p *pass) skipAlike(ctx context.Context, s *share, from store.TimerPosition) (store.TimerPosition, error) {
 	first, last := &s.timers[0], &s.timers[len(s.timers)-1]
-	q := skipQuery{Queue: p.queue, After: from.Due, AfterKey: from.Key, Partition: first.Partition, Limit: skipRowsMax}
+	q := store.TimerSkip{Queue: p.queue, After: from, Partition: first.Partition, Limit: skipRowsMax}
 	if route := s.Routes[0]; route.Message().Partition == "" && route.Count > 0 { // a hash chooses the partition
 		q.RecordKey = first.RecordKey
 		if q.RecordKey == nil || !bytes.Equal(q.RecordKey, last.RecordKey) || len(writer.KeyPartitions(s.Partition.Queue, q.RecordKey)) > 1 {
 			return from, nil
 		}
 	}
-	rows, err := store.Query[position](ctx, p.db, store.TimersSkipSQL, store.Args{
-		{"queue", q.Queue},
-		{"after", q.After},
-		{"after_key", q.AfterKey},
-		{"partition", q.Partition},
-		{"record_key", q.RecordKey},
-		{"limit", q.Limit},
-	})
-	if len(rows) == 0 {
-		return from, dbcall.Wrap("poll due timers", err)
-	}
-	return rows[0], nil
+	to, err := p.db.SkipTimers(ctx, q)
+	return to, dbcall.Wrap("poll due timers", err)
 }

@@ -56,16 +56,13 @@ func (svc *Scheduler) isDeclared(ctx context.Context, c *store.TimerOp) bool {
 	return err == nil && bytes.Equal(old.Payload, c.Payload) && bytes.Equal(old.RecordKey, c.RecordKey) && slices.EqualFunc(old.Headers, c.Headers, bytes.Equal)
 }
 
-// timerNames has the arguments of the statement timer_clocks.
-type timerNames struct{ Queues, Keys []string }
-
 // proposeTimes sets the first times of the timers with a cron expression, by the database's clock.
 func (svc *Scheduler) proposeTimes(ctx context.Context, ops []queentype.TimerOp, call []store.TimerOp) error {
-	var names timerNames
+	var queues, keys []string
 	var crons []*store.TimerOp
 	for i := range ops {
 		if c := &call[i]; c.Repeat != nil && ops[i].Cron != "" {
-			names.Queues, names.Keys, crons = append(names.Queues, c.Queue), append(names.Keys, c.Key), append(crons, c)
+			queues, keys, crons = append(queues, c.Queue), append(keys, c.Key), append(crons, c)
 		}
 	}
 	if crons == nil {
@@ -73,7 +70,7 @@ func (svc *Scheduler) proposeTimes(ctx context.Context, ops []queentype.TimerOp,
 	}
 	var clocks []time.Time
 	err := svc.retrier.UntilAvailable(ctx, "read the database's clock", func(ctx context.Context, _ bool) (err error) {
-		clocks, err = store.Query[time.Time](ctx, svc.db, store.TimerClocksSQL, store.Args{{"queues", names.Queues}, {"keys", names.Keys}})
+		clocks, err = svc.db.TimerClocks(ctx, queues, keys)
 		return err
 	})
 	for i, now := range clocks {

@@ -86,10 +86,8 @@ func (w *Writer) forbidCommit(ctx context.Context, f *flush, e *entry, v store.P
 	if e.txn == nil || !e.txn.deadlockAtCommit {
 		return false
 	}
-	rows, err := store.Query[bool](ctx, w.db, store.TxnDropHeldSQL, store.Args{
-		{"queue", f.p.Queue.ID}, {"partition", f.p.ID}, {"producer", e.info.ProducerID}, {"lost", v == store.PartDeadlock},
-	})
-	return err == nil && len(rows) > 0 // after an error the batch stays held, and its retry asks again
+	dropped, err := w.db.DropHeldIDs(ctx, f.p.Queue.ID, f.p.ID, e.info.ProducerID, v == store.PartDeadlock)
+	return err == nil && dropped // after an error the batch stays held, and its retry asks again
 }
 
 // shareDeadlock returns the error to report for a batch of a transaction. Once the transaction has lost a
@@ -102,8 +100,8 @@ func (w *Writer) shareDeadlock(ctx context.Context, transactionalID string, refu
 	}
 	ctx, cancel := context.WithTimeout(ctx, w.cfg.Retrier.CallTimeout)
 	defer cancel()
-	recorded, err := store.Query[bool](ctx, w.db, store.TxnLostDeadlockSQL, store.Args{{"id", []byte(transactionalID)}, {"lost", lost}})
-	if err != nil || !slices.Contains(recorded, true) { // the refusal is correct in either case
+	recorded, err := w.db.LostDeadlock(ctx, transactionalID, lost)
+	if err != nil || !recorded { // the refusal is correct in either case
 		return refusal
 	}
 	return queentype.ErrIDDeadlock

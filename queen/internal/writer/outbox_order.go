@@ -27,29 +27,20 @@ const (
 	outboxKeyOverhead = 32
 )
 
-type outboxKeysRow struct {
-	Last, Since int64
-	Epoch       int32
-	Open        []int64
-}
-
 // lastInOutbox returns the id of the last outbox row up to last that has one of the keys in q, or 0. Nil stands for all keys.
 func (w *Writer) lastInOutbox(ctx context.Context, q *catalog.Queue, keys [][]byte, last int64) (int64, error) {
-	var h catalog.OutboxHorizon
+	var h store.OutboxHorizon
 	if known := q.Outbox.Load(); known != nil {
 		h = *known
 	}
-	var rows []outboxKeysRow
+	var row store.OutboxKeys
 	if err := w.catalog.Retry(ctx, func(ctx context.Context) (err error) {
-		rows, err = store.Query[outboxKeysRow](ctx, w.db, store.OutboxKeysSQL, store.Args{
-			{"queue", q.Name()}, {"keys", keys}, {"last", last}, {"since", h.Since}, {"epoch", h.Epoch}, {"open", h.Open},
-		})
+		row, err = w.db.LastInOutbox(ctx, q.Name(), keys, last, h)
 		return err
 	}); err != nil {
 		return 0, dbcall.Wrap("read the outbox", err)
 	}
-	row := rows[0]
-	q.Outbox.Store(&catalog.OutboxHorizon{Epoch: row.Epoch, Since: row.Since, Open: row.Open})
+	q.Outbox.Store(&row.OutboxHorizon)
 	return row.Last, nil
 }
 
