@@ -28,6 +28,8 @@ type Error struct {
 	// Refines some codes: login_required with forbidden, only_timers with unknown_queue, and id_held for an id in an open
 	// Kafka transaction. More values may be added.
 	Cause string `json:"cause,omitempty" jsonschema:"pattern=^[a-z][a-z0-9_]*$"`
+	// Set if a job was not found because a timer has yet to push it.
+	PendingTimer bool `json:"pendingTimer,omitempty" jsonschema:"const=true"`
 	// The result of each item, if an item of a push or every item of a batch ack failed, or of each acknowledgment that a
 	// failed pop has attempted.
 	Items json.RawMessage `json:"items,omitempty"`

@@ -23,7 +23,7 @@ type Job struct {
 	State string `json:"state" jsonschema:"ref=JobState"`
 	// How a finished job has ended.
 	Outcome string `json:"outcome,omitempty" jsonschema:"enum=completed,enum=canceled,enum=replayed,enum=discarded,enum=expired,enum=purged,enum=skipped,enum=committed,enum=compacted"`
-	// Its deliveries so far. For a dead letter it is a lower bound, and for a finished job it is 0.
+	// Its deliveries so far. It is 0 for a finished job, and for a dead letter that release 0.8.0 or an older one has stored.
 	Attempts int `json:"attempts" jsonschema:"minimum=0"`
 	Failures int `json:"failures" jsonschema:"minimum=0"`
 	// The latest error that a consumer reported, that its lease expired, or a dead letter's reason.

@@ -24,7 +24,7 @@ func UntilFired(t *testing.T, e *Broker, queue string) {
 	t.Helper()
 	poll.Until(t, "the timers of "+queue+" have fired", func() bool {
 		_ = e.Background.RunRound(t.Context(), "timers") // another queue's timers may fail
-		page, _, err := e.ListTimers(t.Context(), queue, "", 0, false)
+		page, _, err := e.ListTimers(t.Context(), queue, "", 0, false, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -7,8 +7,6 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/google/uuid"
-
 	"queenmq/queen/access"
 	"queenmq/queen/internal/registry/format"
 	"queenmq/store"
@@ -126,7 +124,7 @@ func (c Caller) SetMode(ctx context.Context, subject, mode string, force bool) e
 	}
 	return c.configure(ctx, subject, func(state *subjectState) error {
 		if mode == ModeImport && !force && state.effective().Mode != ModeImport {
-			for e, err := range c.As(ctx, nil).Subjects(ctx, subject) {
+			for e, err := range c.asBroker().Subjects(ctx, subject) {
 				if err != nil || !e.Deleted && (subject == Global || e.Subject == subject) {
 					return cmp.Or(err, Refuse(CodeNotPermitted, "the mode IMPORT would stop the producers of existing subjects from registering; add ?force=true"))
 				}
@@ -158,9 +156,8 @@ func (c Caller) configure(ctx context.Context, subject string, edit func(*subjec
 		if err := edit(state); err != nil {
 			return err
 		}
-		_, err := write(ctx, c.Service, store.RegistryConfigureSQL, store.Args{
-			{"call", uuid.New()}, {"subject", subject}, {"revisions", state.Revisions}, {"settings", state.Own},
-		})
+		change := state.newChange()
+		_, err := c.write(ctx, func() (store.SubjectChanged, error) { return c.db.ConfigureSubject(ctx, change) })
 		if err == nil {
 			c.logChange("changed the settings of the schema registry", subject, "settings", string(Encode(state.Own)))
 		}
