@@ -3,6 +3,7 @@ package storetest
 import (
 	"context"
 	_ "embed"
+	"sync"
 	"testing"
 	"time"
 
@@ -25,12 +26,24 @@ type Clock struct {
 	pool *pgxpool.Pool
 }
 
+// clocks maps a clockKey to its *Clock, so that a test may call NewClock for every step without opening more connections.
+var clocks sync.Map
+
+type clockKey struct {
+	t  testing.TB
+	db *store.DB
+}
+
 // NewClock returns the clock of db, which must come from [Isolated] or be on a server of the test's own.
 // A database's clock follows the server's until a test sets it.
 func NewClock(t testing.TB, db *store.DB) *Clock {
 	t.Helper()
 	if s, err := shared(); err == nil && db.Config().URL == s.URL {
 		t.Fatal("a clock would change the time of other tests: open the database with storetest.Isolated")
+	}
+	key := clockKey{t, db}
+	if c, ok := clocks.Load(key); ok {
+		return c.(*Clock)
 	}
 	c := &Clock{t, Pool(t, db)}
 	var installed bool
@@ -41,6 +54,8 @@ func NewClock(t testing.TB, db *store.DB) *Clock {
 	if err != nil {
 		t.Fatalf("install the clock: %v", err)
 	}
+	clocks.Store(key, c)
+	t.Cleanup(func() { clocks.Delete(key) })
 	return c
 }
 
