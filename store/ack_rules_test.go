@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/store"
+	"queenmq/store/storetest"
 )
 
 // ruleJob is the only job of a queue, as one group sees it.
@@ -102,9 +103,8 @@ func TestARuleForFailedJobsIsChangedInOnePlace(t *testing.T) {
 			f, pg_get_function_arguments(f), pg_get_function_result(f), $2::text) FROM to_regproc($1) f`, store.InstalledName(function), result))
 	}
 	fail := sending(nil, store.Failed)
-	exhaust := func(j ruleJob, lease uuid.UUID) {
-		c.exec(`UPDATE cursors SET lease_until = now() WHERE lease_id = $1`, lease)
-		c.exec(`UPDATE share_ranges SET due_at = now() WHERE state = 'acquired'; UPDATE share_progress SET due_at = now()`)
+	exhaust := func(j ruleJob, _ uuid.UUID) {
+		storetest.NewClock(t, c.db).Advance(time.Hour)
 		j.lease()
 		if _, _, err := c.db.SweepShare(t.Context(), j.ShareKey); err != nil {
 			t.Fatal(err)

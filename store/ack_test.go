@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -87,7 +88,7 @@ func TestAckIsGuardedByItsLease(t *testing.T) {
 		}
 	}
 	_, first, _ := c.claim(r)
-	c.exec(`UPDATE cursors SET lease_until = clock_timestamp()`)
+	storetest.NewClock(t, c.db).Advance(time.Hour)
 	lost(first)
 	_, second, ok := c.claim(r)
 	if !ok {
@@ -157,7 +158,7 @@ func TestFailuresAreCountedUntilTheMessageIsADeadLetter(t *testing.T) {
 		if v.Err != nil || v.Next != next || v.Live != live || !slices.Equal(v.Dead, dead) {
 			t.Errorf("%v %v: %+v; want position %d, live %v, dead %v", offsets, outcomes, v, next, live, dead)
 		}
-		c.exec(`UPDATE cursors SET lease_until = clock_timestamp()`) // expire the rest of the lease
+		storetest.NewClock(t, c.db).Advance(time.Hour) // expire the rest of the lease
 	}
 	const completed, failed, back, dead = store.Completed, store.Failed, store.GivenBack, store.Dead
 	f(0, false, nil, []int64{1, 2, 3}, failed, completed, failed) // 1: once, 3: once

@@ -3,8 +3,10 @@ package store_test
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"queenmq/store"
+	"queenmq/store/storetest"
 )
 
 func TestAppendDuplicateNamesTheLowestLiveOriginal(t *testing.T) {
@@ -12,6 +14,7 @@ func TestAppendDuplicateNamesTheLowestLiveOriginal(t *testing.T) {
 	l := newLedger(t, 0, 1)
 	first := l.segment(0, 0, 1, 2)
 	l.append(l.db, first)
+	storetest.NewClock(t, l.db).Advance(30 * time.Minute)
 	l.append(l.db, l.segment(0, 0, 2)) // window 0: stored again
 	l.exec(`UPDATE queues SET dedup_window_seconds = 3600`)
 	res := l.append(l.db, l.segment(0, 3600, 9, 2))[0]
@@ -28,7 +31,7 @@ func TestAppendDuplicateNamesTheLowestLiveOriginal(t *testing.T) {
 		}
 	})
 	t.Run("the first one past the window", func(t *testing.T) {
-		l.exec(`UPDATE log_txns SET created_at = created_at - interval '3601 s' WHERE base_offset = 0`)
+		storetest.NewClock(t, l.db).Advance(30*time.Minute + time.Second)
 		res := l.append(l.db, l.segment(0, 3600, 2))[0]
 		if len(res.Dups) != 1 || res.Dups[0].Offset != 2 {
 			t.Fatalf("duplicates %+v, want the second occurrence at offset 2", res.Dups)
@@ -141,7 +144,7 @@ func TestAppendIDsOwnTimeToLiveShortensTheWindow(t *testing.T) {
 	s := l.segment(0, 3600, 1, 2)
 	s.TTLs = []int64{60_000, 0}
 	l.append(l.db, s)
-	l.exec(`UPDATE log_txns SET created_at = created_at - interval '61 s'`)
+	storetest.NewClock(t, l.db).Advance(61 * time.Second)
 	for _, runs := range []bool{false, true} {
 		if runs {
 			if did, err := store.BuildRunOf(l.db, t.Context(), l.parts[0], 1, 8, 1); err != nil || !did {

@@ -180,9 +180,9 @@ func TestScanFindsWorkBehindACheckpoint(t *testing.T) {
 			c.want(c.p[5])
 		},
 		"a retry delay that ends": func(c checkpointed) {
-			c.exec(`UPDATE cursors SET next_offset = 0, not_before = now() + interval '2 s' WHERE partition_id = $1`, c.p[5])
+			c.exec(`UPDATE cursors SET next_offset = 0, not_before = now() + interval '1 minute' WHERE partition_id = $1`, c.p[5])
 			c.advance()
-			c.exec(`SELECT pg_sleep_until(max(not_before)) FROM cursors`)
+			storetest.NewClock(c.t, c.db).Advance(time.Minute)
 			c.want(c.p[5])
 		},
 		"a lease that ends early": func(c checkpointed) {

@@ -149,7 +149,7 @@ func TestClaimBoundsBatchByOffsetsAndBytes(t *testing.T) {
 	c.exec(`UPDATE log_partitions SET start_offset = 4`)
 	got, _, ok := c.claim(store.ClaimRequest{Group: "a2", Partitions: p, Batch: 2})
 	c.want(got, ok, p[0], 4, 5, 5)
-	c.exec(`UPDATE cursors SET lease_until = now()`)
+	storetest.NewClock(t, c.db).Advance(time.Hour)
 	got, _, ok = c.claim(store.ClaimRequest{Group: "a", Partitions: p, Batch: 2})
 	c.want(got, ok, p[0], 4, 5, 5)
 }
@@ -299,7 +299,7 @@ func TestClaimSaysWhenToComeAgain(t *testing.T) {
 		}
 	}
 	later("young", 40*time.Minute, 50*time.Minute)
-	c.exec(`UPDATE log_segments SET created_at = created_at - interval '1 hour'`)
+	storetest.NewClock(t, c.db).Advance(time.Hour)
 	given, _, lease := c.claimAll(r)
 	if len(given) != 1 || given[0].Left < 99*time.Minute || given[0].Left > 100*time.Minute {
 		t.Fatalf("%+v, want it for 100 minutes", given)
@@ -310,7 +310,7 @@ func TestClaimSaysWhenToComeAgain(t *testing.T) {
 		t.Fatalf("%+v", v)
 	}
 	later("failed", 15*time.Minute, 1000*time.Second)
-	c.exec(`UPDATE cursors SET not_before = clock_timestamp()`)
+	storetest.NewClock(t, c.db).Advance(v.Wait)
 	if given, _, _ := c.claimAll(r); len(given) != 1 {
 		t.Error("nothing is given after the delay")
 	}

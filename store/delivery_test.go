@@ -3,10 +3,12 @@ package store_test
 import (
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/google/uuid"
 
 	"queenmq/store"
+	"queenmq/store/storetest"
 )
 
 // An ack of two groups that waits for an earlier lock must not hold the later
@@ -68,7 +70,7 @@ func TestLastDeliveryKeepsItsTurnAndSharesNoLease(t *testing.T) {
 	}
 	c.exec(`UPDATE queues SET max_deliveries = 2`)
 	c.claim(store.ClaimRequest{Partitions: p[1:2], Batch: 9})
-	c.exec(`UPDATE cursors SET lease_until = clock_timestamp()`)
+	storetest.NewClock(t, c.db).Advance(time.Hour)
 	given, _, _ := c.claimAll(store.ClaimRequest{Partitions: p, Most: 3, Batch: 9})
 	if len(given) != 1 || given[0].Partition != p[0] {
 		t.Fatalf("leased %+v, want only the partition before the last delivery", given)

@@ -116,7 +116,7 @@ func TestAPositionCommittedMeanwhileDoesNotExpire(t *testing.T) {
 	if _, err := db.CommitCursors(t.Context(), "g", under, []store.CursorRow{{Partition: p[0], Offset: 5}}, true, nil); err != nil {
 		t.Fatal(err)
 	}
-	exec(t, pool, `UPDATE cursors SET committed_at = committed_at - interval '1 hour'`)
+	storetest.NewClock(t, db).Advance(time.Hour)
 	tx, err := pool.Begin(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -171,7 +171,7 @@ func TestGroupsSeenLongAgoAreForgotten(t *testing.T) {
 	}
 	seen("d", "a", "c", "b", "a")
 	known("a", "b", "c", "d")
-	exec(t, pool, `UPDATE group_activity SET seen_at = seen_at - interval '1 hour'`)
+	storetest.NewClock(t, db).Advance(time.Hour)
 	seen("b")
 	known("b", "c")
 	if n, _, err := db.DeleteCursors(t.Context(), uuid.New(), "c", store.Fence{}, store.CursorScope{Subscriptions: true}, 0, 9); err != nil || n != 1 {

@@ -21,7 +21,7 @@ func newRatedQueue(t *testing.T, starts int, period time.Duration) ratedQueue {
 
 // take lets time pass, and then starts up to n jobs. It returns their number.
 func (q ratedQueue) take(after time.Duration, n int) int {
-	q.exec(`UPDATE start_rates SET started_at = started_at - $1::interval`, after)
+	storetest.NewClock(q.t, q.db).Advance(after)
 	return query[int](q.t, q.pool, storetest.SQL(`
 		SELECT a.jobs[1] FROM queues q, rates_allow(q, 'g', true, '{1}', ARRAY[$1::integer]) a(jobs), rates_count(q, 'g', '{1}', a.jobs)`), n)
 }
@@ -79,7 +79,7 @@ func TestRateAssumesThatAFailoverHasLostStarts(t *testing.T) {
 			t.Parallel()
 			q := newRatedQueue(t, 1, c.period)
 			q.exec(`SELECT epoch_advance(system_identifier, timeline + $1, now(), 0) FROM cluster`, c.timelines)
-			q.exec(`UPDATE last_failover SET found_at = found_at - $1::interval`, c.ago)
+			storetest.NewClock(t, q.db).Advance(c.ago)
 			q.exec(`UPDATE queues SET created_at = now() WHERE $1`, c.newQueue)
 			if got := q.take(0, 5); got != c.want {
 				t.Errorf("%d jobs started, want %d", got, c.want)

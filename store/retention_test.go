@@ -6,6 +6,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
@@ -17,6 +18,9 @@ func TestRetentionRaisesLogStartThenDeletesSegments(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 0, 1)
 	for i := range 5 {
+		if i == 3 {
+			storetest.NewClock(t, l.db).Advance(61 * time.Second)
+		}
 		l.append(l.db, l.segment(0, 0, i))
 	}
 	due := func() store.RetentionCheck {
@@ -31,7 +35,6 @@ func TestRetentionRaisesLogStartThenDeletesSegments(t *testing.T) {
 		t.Fatalf("%+v, want nothing to forget without retention", d)
 	}
 	l.exec(`UPDATE queues SET retention_ms = 9223372036854775807`) // how Kafka clients say "forever"
-	l.exec(`UPDATE log_segments SET created_at = created_at - interval '61 s' WHERE end_offset < 3`)
 	if d := due(); d.LogStart != -1 {
 		t.Fatalf("%+v, want nothing to forget for ever", d)
 	}
@@ -145,6 +148,9 @@ func TestRetentionBySizeKeepsThatManyBytes(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 0, 2)
 	for i := range 5 {
+		if i == 2 {
+			storetest.NewClock(t, l.db).Advance(61 * time.Second)
+		}
 		l.append(l.db, l.segment(0, 0, i))
 	}
 	l.exec(`UPDATE log_segments SET size = 100, total_size = 100 * (end_offset + 1)`)
@@ -160,7 +166,6 @@ func TestRetentionBySizeKeepsThatManyBytes(t *testing.T) {
 	}
 	// With limits on both time and size, the one that deletes more applies.
 	l.exec(`UPDATE queues SET retention_bytes = 400, retention_ms = 60000`)
-	l.exec(`UPDATE log_segments SET created_at = created_at - interval '61 s' WHERE end_offset < 2`)
 	if rows, err := l.db.CheckRetention(t.Context(), l.parts, 100, 900); err != nil || rows[0].LogStart != 2 {
 		t.Errorf("log start %d, %v; want 2", rows[0].LogStart, err)
 	}
@@ -169,15 +174,17 @@ func TestRetentionBySizeKeepsThatManyBytes(t *testing.T) {
 func TestSidecarIsKeptForTheCompletedRetention(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 60, 1)
+	clock, stored := storetest.NewClock(t, l.db), time.Now()
+	clock.Stop(stored)
 	l.append(l.db, l.segment(0, 60, 1))
 	l.append(l.db, l.segment(0, 60, 2))
 	l.exec(`UPDATE queues SET completed_retention_seconds = 7200`)
 	for _, c := range []struct {
-		age string
+		age time.Duration
 		due bool
 		n   int
-	}{{"7199 s", false, 0}, {"7201 s", true, 1}} {
-		l.exec(`UPDATE log_txns SET created_at = clock_timestamp() - $1::text::interval`, c.age)
+	}{{7199 * time.Second, false, 0}, {7201 * time.Second, true, 1}} {
+		clock.Stop(stored.Add(c.age))
 		rows, err := l.db.CheckRetention(t.Context(), l.parts, 100, 900)
 		if err != nil || rows[0].Sidecar != c.due {
 			t.Errorf("rows of %s: due %v, %v; want %v", c.age, rows[0].Sidecar, err, c.due)
@@ -191,7 +198,9 @@ func TestSidecarIsKeptForTheCompletedRetention(t *testing.T) {
 func TestSidecarPurgeKeepsTheWindowAndTheNewestRow(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 1)
+	clock, stored := storetest.NewClock(t, l.db), time.Now()
 	for i := range 4 {
+		clock.Stop(stored.Add(time.Duration(i/2) * 2 * time.Second)) // the last two rows are 2 s younger
 		l.append(l.db, l.segment(0, 3600, i))
 	}
 	purge := func() int {
@@ -202,11 +211,11 @@ func TestSidecarPurgeKeepsTheWindowAndTheNewestRow(t *testing.T) {
 		}
 		return n
 	}
-	l.exec(`UPDATE log_txns SET created_at = created_at - interval '3599 s'`)
+	clock.Stop(stored.Add(3599 * time.Second))
 	if n := purge(); n != 0 {
 		t.Fatalf("purged %d rows inside the window", n)
 	}
-	l.exec(`UPDATE log_txns SET created_at = created_at - interval '2 s' WHERE end_offset < 2`)
+	clock.Advance(2 * time.Second)
 	if n := purge(); n != 2 {
 		t.Fatalf("purged %d rows, want the 2 past the window", n)
 	}
@@ -217,11 +226,11 @@ func TestSidecarPurgeKeepsTheWindowAndTheNewestRow(t *testing.T) {
 	}
 	// A window of a minute still keeps rows for acknowledging by id.
 	l.exec(`UPDATE queues SET dedup_window_seconds = 60`)
-	l.exec(`UPDATE log_txns SET created_at = clock_timestamp() - interval '899 s'`)
+	clock.Stop(stored.Add((2 + 899) * time.Second))
 	if n := purge(); n != 0 {
 		t.Fatalf("purged %d rows younger than 900 s", n)
 	}
-	l.exec(`UPDATE log_txns SET created_at = clock_timestamp() - interval '1 day'`)
+	clock.Advance(24 * time.Hour)
 	if n := purge(); n != 1 {
 		t.Fatalf("purged %d rows, want all but the newest", n)
 	}
@@ -234,7 +243,7 @@ func TestNothingIsDueWhereOnlyTheNewestRowIsLeft(t *testing.T) {
 	for i := range 3 {
 		l.append(l.db, l.segment(0, 60, i))
 	}
-	l.exec(`UPDATE log_txns SET created_at = created_at - interval '1 day'`)
+	storetest.NewClock(t, l.db).Advance(24 * time.Hour)
 	for _, want := range []bool{true, false} {
 		rows, err := l.db.CheckRetention(t.Context(), l.parts, 100, 900)
 		if err != nil || len(rows) != 2 || rows[0].Sidecar != want || rows[1].Sidecar {
@@ -373,7 +382,7 @@ func TestForgettingEndsAfterSoManyBytes(t *testing.T) {
 		n, more, err := l.db.PurgeSidecar(t.Context(), l.parts[0], rows, 100, 900, 86400)
 		f(what, wantN, wantMore, n, more, err)
 	}
-	l.exec(`UPDATE log_txns SET created_at = created_at - interval '1 day'`)
+	storetest.NewClock(t, l.db).Advance(24 * time.Hour)
 	sidecar("three rows of ids", 100, 3, true)
 	sidecar("all but the newest", 100, 2, false)
 	l.exec(`INSERT INTO producers SELECT $1, i, 0, 0, '{}', '{}', '{}', now() - interval '2 days' FROM generate_series(1, 5) i`, l.parts[0])
@@ -396,7 +405,7 @@ func TestSidecarPurgeReadsTheWindowUnderTheLock(t *testing.T) {
 	for i := range 3 {
 		l.append(l.db, l.segment(0, 3600, i))
 	}
-	l.exec(`UPDATE log_txns SET created_at = created_at - interval '5000 s'`)
+	storetest.NewClock(t, l.db).Advance(5000 * time.Second)
 	tx, err := l.pool.Begin(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -440,9 +449,11 @@ func TestSidecarPurgeGoesInSteps(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 1)
 	for i := range 6 {
+		if i == 5 {
+			storetest.NewClock(t, l.db).Advance(2 * time.Hour)
+		}
 		l.append(l.db, l.segment(0, 3600, i))
 	}
-	l.exec(`UPDATE log_txns SET created_at = created_at - interval '2 hours' WHERE end_offset < 5`)
 	for i, want := range []struct {
 		n     int
 		more  bool

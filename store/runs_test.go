@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"time"
 
 	"queenmq/store"
 	"queenmq/store/storetest"
@@ -161,7 +162,7 @@ func TestRunsBeginAfterWhatWasPurged(t *testing.T) {
 	}
 	purgeAll := func() { // except the newest row
 		t.Helper()
-		l.exec(`UPDATE log_txns SET created_at = created_at - interval '2 hours'`)
+		storetest.NewClock(t, l.db).Advance(2 * time.Hour)
 		if _, _, err := l.db.PurgeSidecar(t.Context(), l.parts[0], 1000, 1<<20, 900, 86400); err != nil {
 			t.Fatal(err)
 		}

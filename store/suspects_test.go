@@ -3,8 +3,10 @@ package store_test
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"queenmq/store"
+	"queenmq/store/storetest"
 )
 
 func TestAppendProbesOnlyAboveVerifiedAndInSuspectSpans(t *testing.T) {
@@ -52,7 +54,7 @@ func TestSpanReadsItsPartOfRows(t *testing.T) {
 		}
 		rows[i] = l.append(l.db, bases[i])[0]
 	}
-	l.exec(`UPDATE log_txns SET created_at = created_at - interval '1 minute'`)
+	storetest.NewClock(t, l.db).Advance(time.Minute)
 	for _, spans := range [][]store.Suspect{
 		{{From: 12, To: 16}},
 		{{From: 10, To: 19}},
@@ -94,7 +96,7 @@ func TestAppendFindsTheFirstLivePlaceInSuspectSpans(t *testing.T) {
 	brief.TTLs = []int64{1, 0, 0}
 	l.append(l.db, brief)
 	l.append(l.db, l.segment(0, 0, 8, 5))
-	l.exec(`UPDATE log_txns SET created_at = created_at - interval '1 minute'`)
+	storetest.NewClock(t, l.db).Advance(time.Minute)
 	l.exec(`UPDATE queues SET dedup_window_seconds = 3600`)
 	f := func(id int, want int64, spans ...store.Suspect) {
 		t.Helper()

@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"queenmq/store"
+	"queenmq/store/storetest"
 )
 
 func TestWindowIsReadBackAsItWasWritten(t *testing.T) {
@@ -40,6 +41,7 @@ func TestWindowIsReadBackAsItWasWritten(t *testing.T) {
 	minted.Hashes = nil
 	l.append(l.db, l.segment(0, 3600, 5))
 	l.append(l.db, minted)
+	storetest.NewClock(t, l.db).Advance(30 * time.Minute)
 	l.append(l.db, l.segment(0, 3600, 6, -1, 7))
 	l.append(l.db, l.segment(1, 3600, 8))
 	got, w := read(0, 3600)
@@ -51,11 +53,11 @@ func TestWindowIsReadBackAsItWasWritten(t *testing.T) {
 		t.Fatalf("%q up to %d above offset 2, want the last row", got, w.End)
 	}
 	after = -1
-	l.exec(`UPDATE log_txns SET created_at = created_at - interval '1 hour' WHERE base_offset < 3`)
+	storetest.NewClock(t, l.db).Advance(30 * time.Minute)
 	if got, w := read(0, 3000); got != "3–5: 6 -1 7; " || w.End != 5 {
 		t.Fatalf("%q up to %d, want only the young row", got, w.End)
 	}
-	l.exec(`UPDATE log_txns SET created_at = created_at - interval '1 hour'`)
+	storetest.NewClock(t, l.db).Advance(time.Hour)
 	if got, w := read(0, 3000); got != "" || w.End != 5 {
 		t.Fatalf("%q up to %d, want no row and the log's end", got, w.End)
 	}
