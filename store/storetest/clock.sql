@@ -5,8 +5,15 @@ CREATE TABLE test_clock.setting AS SELECT interval '0' AS ahead, NULL::timestamp
 GRANT USAGE ON SCHEMA test_clock TO PUBLIC;
 GRANT SELECT ON test_clock.setting TO PUBLIC;
 
-CREATE FUNCTION test_clock.at(timestamptz) RETURNS timestamptz LANGUAGE plpgsql STABLE STRICT AS
-    'BEGIN RETURN (SELECT COALESCE(s.stopped, $1 + s.ahead) FROM test_clock.setting s); END';
+-- A broker that sees the time jump between two heartbeats assumes that its host was suspended, and leaves the cluster.
+-- So the statement that reads the time for a heartbeat, store.DatabaseClockSQL, keeps the real time.
+CREATE FUNCTION test_clock.at(timestamptz) RETURNS timestamptz LANGUAGE plpgsql STABLE STRICT AS $$
+BEGIN
+    IF strpos(current_query(), 'clock_timestamp() AS now, c.registrations') > 0 THEN
+        RETURN $1;
+    END IF;
+    RETURN (SELECT COALESCE(s.stopped, $1 + s.ahead) FROM test_clock.setting s);
+END $$;
 
 DO $$
 DECLARE
@@ -23,7 +30,7 @@ BEGIN
     EXECUTE 'CREATE OR REPLACE VIEW pg_catalog.pg_stat_activity AS '
          || regexp_replace(pg_get_viewdef('pg_stat_activity'), 's\.(xact_start|query_start),', 'test_clock.at(s.\1) AS \1,', 'g');
 
-    -- A broker learns the time from its heartbeat, so after a jump its writes would be late until the next one.
+    -- A broker derives the deadlines of its writes from that real time, so after a jump they would all be late.
     FOR f IN SELECT oid::regproc AS name FROM pg_proc WHERE pronamespace = current_schema()::regnamespace AND proname ~ '^refuse_late_write' LOOP
         EXECUTE format('CREATE OR REPLACE FUNCTION %s(p_deadline timestamptz) RETURNS boolean LANGUAGE plpgsql STABLE AS ''BEGIN RETURN true; END''', f.name);
     END LOOP;

@@ -3,6 +3,10 @@ package storetest
 import (
 	"testing"
 	"time"
+
+	"github.com/google/uuid"
+
+	"queenmq/store"
 )
 
 // The clock relies on the planner, so this test reads it wherever Queen's SQL can. All forms are prepared before it exists.
@@ -43,6 +47,16 @@ func TestTheClockReachesAllSQLOfOneDatabase(t *testing.T) {
 	clock := NewClock(t, db)
 	clock.Advance(day)
 	want(began.Add(2*day), began.Add(2*day+time.Hour))
+
+	type reading struct {
+		Now           time.Time
+		Registrations int64
+		Joined        bool
+	}
+	heartbeat, err := store.Query[reading](t.Context(), db, store.DatabaseClockSQL, store.Args{{"known", []uuid.UUID{}}, {"dead_ms", 0}})
+	if err != nil || heartbeat[0].Now.After(began.Add(time.Hour)) {
+		t.Errorf("a heartbeat reads %+v, %v; want the real time", heartbeat, err)
+	}
 
 	var elsewhere time.Time
 	err = Pool(t, Isolated(t)).QueryRow(t.Context(), `SELECT now()`).Scan(&elsewhere)
