@@ -186,9 +186,7 @@ func TestRequestsWaitForTheGroupToLoad(t *testing.T) {
 	b.createTopic("t", 1)
 	b.wantHeartbeat(consumerJoin("g", "a", "t"), errcode.None, 1, "[0]")
 	b.want("OffsetCommit", b.commitAs("g", "a", 1), errcode.None)
-	if _, err := storetest.Pool(t, db).Exec(t.Context(), `UPDATE cursors SET committed_at = now() - interval '1 year'`); err != nil {
-		t.Fatal(err)
-	}
+	storetest.NewClock(t, db).Advance(365 * 24 * time.Hour)
 	wantOffsetKept := func() {
 		t.Helper()
 		if err := b.server.expireOnce(t.Context()); err != nil {

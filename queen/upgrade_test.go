@@ -108,7 +108,7 @@ func TestMaxDeliveriesSparesSegmentOfNewerVersion(t *testing.T) {
 			}
 			return nil
 		})
-		enginetest.Query[int](t, e.DB, `WITH expired AS (UPDATE cursors SET lease_until = now() WHERE lease_id IS NOT NULL) SELECT 1`)
+		storetest.NewClock(t, e.DB).Advance(time.Hour)
 		_, err := e.Pop(t.Context(), queentype.PopRequest{Queue: "q", Partition: "newer", Batch: 10})
 		wantUpgradeAdvice(t, "pop", err)
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"queenmq/compat/testkit/poll"
 	"queenmq/queen/internal/enginetest"
@@ -28,9 +29,9 @@ func TestPagesSkipDeletedPartitions(t *testing.T) {
 	s.push(messages[:len(messages)-1]...)
 	s.push(messages[len(messages)-1])
 	must(s.engine.Pop(t.Context(), queentype.PopRequest{Queue: "orders", Group: "g", Partition: "order-129"}))
+	storetest.NewClock(t, s.db).Advance(24 * time.Hour)
 	must(storetest.Pool(t, s.db).Exec(t.Context(), fmt.Sprintf(storetest.SQL(`
-		UPDATE log_txns SET created_at = '2020-01-01';
-		UPDATE log_partitions SET created_at = '2020-01-01', start_offset = 1 WHERE number < %d;
+		UPDATE log_partitions SET start_offset = 1 WHERE number < %d;
 		DELETE FROM log_segments WHERE partition_id IN (SELECT id FROM log_partitions WHERE start_offset = 1);
 		SELECT partitions_delete_idle(min(queue_id), array_agg(id), 900) FROM log_partitions`), deleted)))
 

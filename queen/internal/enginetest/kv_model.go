@@ -1,12 +1,10 @@
 package enginetest
 
 import (
-	"context"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/jackc/pgx/v5/pgxpool"
 	"pgregory.net/rapid"
 
 	"queenmq/queen/queentype"
@@ -84,18 +82,6 @@ func (m *KVModel) ends(o queentype.KVOp) int64 {
 		return 0
 	}
 	return m.Now + o.TTLSeconds
-}
-
-// AgeKeys makes keys older, as if seconds had passed.
-func AgeKeys(t interface {
-	Helper()
-	Fatal(...any)
-}, pool *pgxpool.Pool, seconds int64,
-) {
-	t.Helper()
-	if _, err := pool.Exec(context.Background(), `UPDATE kv SET expires_at = expires_at - make_interval(secs => $1) WHERE expires_at < 'infinity'`, seconds); err != nil {
-		t.Fatal(err)
-	}
 }
 
 // DrawOp draws an operation, with conditions that often hold.

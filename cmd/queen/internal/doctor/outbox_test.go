@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"testing"
+	"time"
 
 	"queenmq/store"
 	"queenmq/store/storetest"
@@ -11,11 +12,15 @@ func TestOutboxCheckFindsOldAndFailedMessages(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
 	pool := storetest.Pool(t, db)
-	for _, step := range []struct{ sql, status, text string }{
-		{`SELECT push('q', '1')`, statusOK, "pending messages: 1"},
-		{`UPDATE outbox_pending SET pushed_at = now() - interval '1 hour'`, statusWarn, "start a broker"},
-		{`INSERT INTO outbox_rejected VALUES (1, now(), now(), 'too large', 'q')`, statusWarn, "failed messages: 1"},
+	for _, step := range []struct {
+		wait              time.Duration
+		sql, status, text string
+	}{
+		{0, `SELECT push('q', '1')`, statusOK, "pending messages: 1"},
+		{time.Hour, ``, statusWarn, "start a broker"},
+		{0, `INSERT INTO outbox_rejected VALUES (1, now(), now(), 'too large', 'q')`, statusWarn, "failed messages: 1"},
 	} {
+		storetest.NewClock(t, db).Advance(step.wait)
 		if _, err := pool.Exec(t.Context(), step.sql); err != nil {
 			t.Fatal(err)
 		}

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"testing"
+	"time"
 
 	"queenmq/store"
 	"queenmq/store/storetest"
@@ -20,7 +21,8 @@ func TestTimerCheckFindsOverdueAndFailingTimers(t *testing.T) {
 		}
 		return &facts{db: d}
 	}
-	want(t, checkTimers, after(`SELECT schedule('q', 1, '1', '2099-01-01', key => 'k')`), statusOK, "pending timers: 1")
-	want(t, checkTimers, after(`UPDATE timers SET keyed_due_at = now() - interval '1 hour'`), statusWarn, "due for 1h")
+	want(t, checkTimers, after(`SELECT schedule('q', 1, '1', now() + interval '1 day', key => 'k')`), statusOK, "pending timers: 1")
+	storetest.NewClock(t, db).Advance(25 * time.Hour)
+	want(t, checkTimers, after(``), statusWarn, "due for 1h")
 	want(t, checkTimers, after(`UPDATE timers SET attempts = 1`), statusWarn, "failing timers: 1")
 }

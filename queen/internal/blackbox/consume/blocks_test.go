@@ -37,15 +37,11 @@ func (l orderLog) visit() {
 	}
 }
 
-// pass lets time pass for the log and for the schedule.
+// pass lets time pass. It postpones the recheck, which would hide a block that the schedule has missed.
 func (l orderLog) pass(d time.Duration) {
 	l.T.Helper()
-	for _, change := range []string{
-		`log_partitions SET created_at = created_at`, `log_segments SET max_timestamp = 0, created_at = created_at`, `log_txns SET created_at = created_at`,
-		`cursors SET delivery_as_of = delivery_as_of - $1::interval, committed_at = committed_at`, `share_progress SET acked_at = acked_at`, `block_tasks SET due_at = due_at`,
-	} {
-		l.Exec(`UPDATE `+change+` - $1::interval`, d)
-	}
+	l.Exec(`UPDATE block_checkpoints SET rechecked_at = rechecked_at + $1::interval`, d)
+	storetest.NewClock(l.T, l.DB).Advance(d)
 }
 
 // pop leases one message from each of up to n partitions.
@@ -211,7 +207,7 @@ func TestRecheckFindsAChangeThatNobodyReported(t *testing.T) {
 	for _, left := range []int{300, 50, 0} {
 		l.visit()
 		l.Want(l.Count(`log_segments`), left)
-		l.Exec(`UPDATE block_checkpoints SET rechecked_at = rechecked_at - interval '5 minutes'`)
+		storetest.NewClock(t, l.DB).Advance(5 * time.Minute)
 	}
 }
 
@@ -253,7 +249,9 @@ func TestExpiredLockBecomesADeadLetterInABlock(t *testing.T) {
 	l := openOrders(t, storetest.Isolated(t))
 	l.configure(queentype.OptionsPatch{MaxDeliveries: new(1)})
 	pushOrders(t, l.Broker, 0, 1100, queentype.Queued)
-	l.Want(len(l.pop(queentype.PopRequest{Group: "u", Ordered: new(false), Partition: "order-1050", Lease: 2 * time.Second}, 1)), 1)
+	l.Want(len(l.pop(queentype.PopRequest{Group: "u", Ordered: new(false), Partition: "order-1050", Lease: 10 * time.Minute}, 1)), 1)
+	l.visit()
+	l.pass(10 * time.Minute)
 	l.visit()
 	poll.Until(t, "the sweep has stored the dead letter", func() bool { return l.Count(`dead_letters`) == 1 })
 }

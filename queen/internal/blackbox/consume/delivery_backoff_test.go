@@ -24,7 +24,8 @@ func TestRetryDelaysOfAnOrderedGroup(t *testing.T) {
 		l.Must(err)
 		return count.Groups[0].OldestAge.Round(time.Hour).Hours()
 	}
-	l.Exec(`UPDATE log_segments SET created_at = created_at - interval '50 hours'`)
+	clock := storetest.NewClock(t, db)
+	clock.Advance(50 * time.Hour)
 	for _, c := range []struct {
 		status queentype.AckStatus
 		delay  *time.Duration
@@ -45,7 +46,7 @@ func TestRetryDelaysOfAnOrderedGroup(t *testing.T) {
 		}})[0].Err)
 		l.Want(enginetest.Query[int](t, db, `SELECT round(extract(epoch FROM GREATEST(not_before, now()) - now()) / 3600)::integer FROM cursors`), c.hours)
 		l.Want(ageHours(), 0)
-		l.Exec(`UPDATE cursors SET not_before = now()`)
+		clock.Advance(time.Duration(c.hours) * time.Hour)
 		partition, err := l.Catalog.PartitionByName(ctx, "q", "p")
 		l.Must(err)
 		l.ReadySet.OnOffsetMoved("\x01", partition)

@@ -247,11 +247,11 @@ func TestAPopForNewMessagesGetsTheFirstOnesOfALaterQueue(t *testing.T) {
 		}
 		run("at any broker", "1", func(*pair) {})
 		run("renewed", "1", func(p *pair) {
-			p.a.Exec(`UPDATE pending_subscriptions SET renew_at = renew_at - interval '7 days', expires_at = expires_at - interval '7 days'`)
+			storetest.NewClock(p.T, p.a.DB).Advance(7 * 24 * time.Hour)
 			popAll(p.T, p.b.Broker, r)
 			p.a.Want(p.a.Count(`pending_subscriptions WHERE expires_at > now() + interval '7 days'`), 1)
 		})
-		run("expired", "", func(p *pair) { p.a.Exec(`UPDATE pending_subscriptions SET renew_at = now(), expires_at = now()`) })
+		run("expired", "", func(p *pair) { storetest.NewClock(p.T, p.a.DB).Advance(9 * 24 * time.Hour) })
 		run("deleted", "", func(p *pair) { p.a.Must(p.a.DeleteGroupOffsets(p.Context(), queentype.GroupDeletion{Group: "g"})) })
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/queentype"
@@ -37,7 +38,7 @@ func newWorker(t *testing.T, options queentype.OptionsPatch, ids string) worker 
 
 // crash expires every lease.
 func (w worker) crash() {
-	w.exec(`UPDATE cursors SET lease_until = clock_timestamp() WHERE lease_id IS NOT NULL`)
+	storetest.NewClock(w.t, w.engine.DB).Advance(time.Hour)
 }
 
 func option[T any](v T) *T { return &v }

@@ -40,7 +40,7 @@ func TestAnIdlePartitionStaysForItsResults(t *testing.T) {
 	l.visit()
 	job, err := l.Job(t.Context(), queentype.JobRef{Queue: "orders", Group: "g", ID: []byte("a")})
 	l.Want([]any{l.names(), string(job.Result), err}, "[done 1 <nil>]")
-	l.Exec(`UPDATE job_results SET stored_at = stored_at - interval '25 hours'`)
+	l.pass(25 * time.Hour)
 	l.Must(l.Receipts.PurgeResults(t.Context()))
 	l.pass(2 * time.Hour)
 	l.visit()

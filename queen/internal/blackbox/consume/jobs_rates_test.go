@@ -14,14 +14,15 @@ import (
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/queentype"
 	"queenmq/store"
+	"queenmq/store/storetest"
 )
 
 // slowRate allows three jobs at once, and then one every 54 minutes. So the time that a test takes does not matter.
 const slowRate, slowSpacing = "72/60h", 54*time.Minute + time.Second
 
-// passTime lets time pass for the queue's rates.
+// passTime lets time pass, and makes the brokers forget the limits that they expect.
 func (q topic) passTime(d time.Duration) {
-	q.Exec(`UPDATE start_rates SET started_at = started_at - $2::interval WHERE queue_id = (SELECT id FROM queues WHERE name = $1)`, q.name, d)
+	storetest.NewClock(q.T, q.DB).Advance(d)
 	q.Shares.InvalidateGroup(q.name)
 	q.other.Shares.InvalidateGroup(q.name)
 }
@@ -321,6 +322,7 @@ func TestShareGroupsKeepTheLimits(t *testing.T) {
 			q.merge(queentype.OptionsPatch{MaxRate: new(slowRate)})
 			q.produce(10)
 			q.Want([]string{q.fetch("a", 9), q.fetch("b", 9), q.elsewhere().fetch("b", 9)}, []string{"0-2x1 b9", "", ""})
+			q.Must(q.ack("a", queentype.ShareAckBatch{First: 0, Last: 2, Types: []queentype.ShareAckType{queentype.ShareAccept}}))
 			q.passTime(slowSpacing)
 			q.Want(q.fetch("b", 9), "3-3x1 b9")
 		},

@@ -83,8 +83,8 @@ func TestMetricsDescribeTheCluster(t *testing.T) {
 	for _, group := range []string{"__QUEUE_MODE__", long + "a", long + "b", "\"\n"} { // must not collide
 		commit(group, "jobs", 2)
 	}
-	enginetest.Query[int](t, db, `WITH aged AS (UPDATE log_segments SET created_at = created_at - interval '1 hour')
-		UPDATE log_partitions SET start_offset = 5 WHERE number = 0 AND queue_id = (SELECT id FROM queues WHERE name = 'orders') RETURNING 1`)
+	storetest.NewClock(t, db).Advance(time.Hour)
+	enginetest.Query[int](t, db, `UPDATE log_partitions SET start_offset = 5 WHERE number = 0 AND queue_id = (SELECT id FROM queues WHERE name = 'orders') RETURNING 1`)
 	nothing := func(*enginetest.Broker) {}
 
 	got, all := scrape(t, db, 0, nothing)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"time"
 
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/groups"
@@ -121,9 +122,7 @@ func TestLargeGroupIsDeletedInChunks(t *testing.T) {
 		t.Errorf("with a lease: %v, want ErrGroupNotEmpty", err)
 	}
 	left(10)
-	if _, err := pool.Exec(t.Context(), `UPDATE cursors SET lease_until = now()`); err != nil {
-		t.Fatal(err)
-	}
+	storetest.NewClock(t, db).Advance(time.Hour)
 	if err := e.DeleteGroupOffsets(t.Context(), queentype.GroupDeletion{Group: "g"}); err != nil {
 		t.Error(err)
 	}

@@ -32,9 +32,7 @@ func TestOnlyKafkaOffsetsExpire(t *testing.T) {
 	for _, group := range []string{"both", "native"} {
 		enginetest.AckAll(t, e, enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Group: group, Lease: time.Hour}), queentype.AckCompleted)
 	}
-	if _, err := storetest.Pool(t, db).Exec(t.Context(), `UPDATE cursors SET committed_at = committed_at - interval '30 days'`); err != nil {
-		t.Fatal(err)
-	}
+	storetest.NewClock(t, db).Advance(30 * 24 * time.Hour)
 	var old []string
 	week := 7 * 24 * time.Hour
 	if err := e.OldOffsets(t.Context(), week, func(group string) error { old = append(old, group); return nil }); err != nil {

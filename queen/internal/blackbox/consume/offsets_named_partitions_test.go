@@ -115,9 +115,7 @@ func (o kafkaOrders) expire(topics ...string) {
 }
 
 func (o kafkaOrders) pass(d time.Duration) {
-	for table, column := range map[string]string{"cursors": "committed_at", "kafka_subscriptions": "joined_at", "group_activity": "seen_at"} {
-		o.Exec(fmt.Sprintf(`UPDATE %s SET %s = %[2]s - $1::interval`, table, column), d)
-	}
+	storetest.NewClock(o.T, o.DB).Advance(d)
 }
 
 func TestRetentionWaitsForAKafkaGroupUntilItsOffsetsExpire(t *testing.T) {
@@ -221,7 +219,6 @@ func TestStoppedKafkaGroupIsIdleWhereItHasNoOffset(t *testing.T) {
 	o.commit(0, 1)
 	o.finish("order-2")
 	o.pass(time.Hour)
-	o.Exec(`UPDATE log_segments SET created_at = created_at - interval '1 hour'`)
 	found, err := o.DB.IdleGroups(t.Context(), store.IdleAfter, nil)
 	o.Must(err)
 	if len(found.Groups) != 1 || found.Groups[0].Group != "kafka" || !found.Groups[0].Reads || found.Groups[0].Kept != 2 {

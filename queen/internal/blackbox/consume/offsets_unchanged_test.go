@@ -80,8 +80,7 @@ func (r *repeater) wantStored() {
 }
 
 func (r *repeater) pass(d time.Duration) {
-	r.Exec(`UPDATE cursors SET committed_at = committed_at - $1::interval`, d)
-	r.Exec(`UPDATE repeated_commits SET repeated_at = repeated_at - $1::interval`, d)
+	storetest.NewClock(r.T, r.DB).Advance(d)
 }
 
 func TestUnchangedOffsetsOfALargeCommitAreNotWritten(t *testing.T) {

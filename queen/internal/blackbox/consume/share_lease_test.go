@@ -182,7 +182,7 @@ func failures(q topic) {
 	q.Must(q.settle(q.pop(1, "a2"), "aa", queentype.AckFailed))
 	q.Must(q.settle(q.pop(9, "b1"), "b", queentype.AckDead))
 	q.pop(9, "")
-	q.advance("1 day")
+	q.advance(24 * time.Hour)
 	q.Want(q.Ack(q.T.Context(), []queentype.Ack{*ackOf(q.pop(9, "a3"), 'a', queentype.AckFailed)}), []queentype.Acked{{Dead: true}})
 
 	q.configure("retry_limit = 0, dlq_disabled = true, dlq_after_retries_disabled = true")

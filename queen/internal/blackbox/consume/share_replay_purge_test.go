@@ -50,7 +50,7 @@ func purgeReplaysInEveryState(q topic) {
 	for _, status := range []queentype.AckStatus{queentype.AckRetry, queentype.AckDead, queentype.AckCompleted} {
 		q.wantErr(q.settle(p, "a", status), queentype.ErrLeaseLost)
 	}
-	q.advance("1 day")
+	q.advance(24 * time.Hour)
 	q.expire()
 	q.pop(9, "")
 	q.elsewhere().pop(9, "")

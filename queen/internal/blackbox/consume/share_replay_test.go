@@ -94,7 +94,7 @@ func replayDeleted(q topic) {
 	done := queentype.Transaction{Operations: []queentype.Operation{{Ack: ackOf(p, 'b', queentype.AckCompleted)}}}
 	q.Must(enginetest.Transact(q.T, q.other, done).Err, q.elsewhere().settle(p, "a", queentype.AckFailed), q.settle(p, "c", queentype.AckDead))
 	q.Want([]any{q.letters(), q.stored()}, "[[2:c:0:why] [2 2]]")
-	q.advance("1 day")
+	q.advance(24 * time.Hour)
 	q.Must(q.settle(q.pop(9, "a3"), "a", queentype.AckFailed))
 	q.Want([]any{q.letters(), q.stored(), q.lag()}, "[[2:c:0:why 0:a:2:why] [2 2] [unordered 0 0]]")
 	q.Must(q.replay(), q.settle(q.pop(9, "a1 c1"), "ac", queentype.AckCompleted))

@@ -41,7 +41,7 @@ func TestWaitingRetriesDoNotStopAGroup(t *testing.T) {
 	q.push("0", "z")
 	q.Must(q.settle(q.popWith(r, "z1"), "z", queentype.AckCompleted))
 	q.Want([]any{q.lag(), q.rows("share_ranges"), q.Count("consumer_lag WHERE lag = 100000")}, "[[unordered 100000 0] 0 1]")
-	q.advance("1 day")
+	q.advance(24 * time.Hour)
 	drain(queentype.AckCompleted, 2)
 	q.Want([]any{q.lag(), q.rows("share_retries")}, "[[unordered 0 0] 0]")
 }

@@ -9,6 +9,7 @@ import (
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/queentype"
 	"queenmq/store"
+	"queenmq/store/storetest"
 )
 
 func TestRetriesOfAJobQueue(t *testing.T) {
@@ -42,11 +43,9 @@ func (q topic) waits() string {
 		ORDER BY record_offset), '') FROM share_retries WHERE group_name = $1`, q.name)
 }
 
-// advance moves the group's retries nearer by a PostgreSQL interval.
-func (q topic) advance(by string) {
-	q.Exec(fmt.Sprintf(`SELECT FROM share_partitions WHERE group_name = '%s' FOR UPDATE;
-		UPDATE share_retries SET due_at = due_at - interval '%[2]s' WHERE group_name = '%[1]s';
-		UPDATE share_progress SET retry_at = retry_at - interval '%[2]s' WHERE group_name = '%[1]s'`, q.name, by))
+// advance lets time pass, and tells the broker as its own timers would.
+func (q topic) advance(d time.Duration) {
+	storetest.NewClock(q.T, q.DB).Advance(d)
 	p, err := q.Catalog.Partition(q.T.Context(), q.at(0))
 	q.Must(err)
 	q.ReadySet.OnWrite(p)
@@ -79,7 +78,7 @@ func backoff(q topic) {
 		q.Must(q.settle(q.pop(9, fmt.Sprint("a", i+1)), "a", queentype.AckFailed))
 		q.Want([]any{q.waits(), q.lag()}, []any{want, "[unordered 1 0]"})
 		q.elsewhere().pop(9, "")
-		q.advance("1 day")
+		q.advance(24 * time.Hour)
 	}
 	q.Must(q.settle(q.pop(9, "a5"), "a", queentype.AckFailed))
 	q.Want([]any{q.waits(), q.letters(), q.lag()}, "[ [0:a:5:why] [unordered 0 0]]")
@@ -114,7 +113,7 @@ func ackDelay(q topic) {
 	}
 	q.Want(page.Partitions[0].Position, 0)
 
-	q.advance("8 hours")
+	q.advance(8 * time.Hour)
 	q.Must(q.settle(q.pop(9, "a2 b2"), "ab", queentype.AckFailed)) // only a has failed before
 	q.Want([]any{q.waits(), q.letters()}, "[1:2 4:1 [0:a:2:why]]")
 }
@@ -136,7 +135,7 @@ func retriesTakeTurns(q topic) {
 	q.options(queentype.OptionsPatch{RetryDelayMs: new(hourMs)})
 	q.push("0", "abcd")
 	q.Must(q.settle(q.pop(9, "a1 b1 c1 d1"), "abcd", queentype.AckFailed))
-	q.advance("1 day")
+	q.advance(24 * time.Hour)
 	q.push("0", "wxyz")
 	q.Want(strings.Count(describe(q.take(1), q.take(1), q.take(1), q.take(1)), "2"), 2) // second deliveries
 }
@@ -173,7 +172,7 @@ func delayedAge(q topic) {
 	q.Want(q.ageHours(), 10) // b is late
 	q.Must(q.settle(p, "b", queentype.AckCompleted))
 	q.Want(q.ageHours(), 0)
-	q.advance("3 hours")
+	q.advance(3 * time.Hour)
 	q.Want(q.ageHours(), 2)
 	q.pop(9, "a2")
 	q.Want(q.ageHours(), 2)
@@ -201,7 +200,7 @@ func deleteCompleted(q topic) {
 	q.Want(q.logStart(), 1)
 	q.Must(q.settle(audit, "bcd", queentype.AckCompleted))
 	q.Want(q.logStart(), 2) // c waits for its retry
-	q.advance("1 day")
+	q.advance(24 * time.Hour)
 	q.Must(q.settle(q.pop(9, "c2"), "c", queentype.AckCompleted))
 	q.popWith(queentype.PopRequest{Queue: q.name, Group: q.name + "-late", FromEnd: true}, "")
 	q.Want(q.logStart(), 4)
@@ -225,8 +224,10 @@ func retriesAtTheLockLimit(q topic) {
 	q.push("0", "abc")
 	q.Must(q.settle(q.pop(9, "a1 b1 c1"), "abc", queentype.AckFailed))
 	q.pushMany("x", store.AckedMax-1)
-	held := q.take(store.AckedMax)
-	q.advance("1 day")
+	r := q.popRequest(store.AckedMax)
+	r.Lease = 24 * time.Hour
+	held := enginetest.PopBatch(q.T, q.Broker, r)
+	q.advance(2 * time.Hour)
 	q.pop(9, "a2")
 	q.pop(9, "")
 	enginetest.AckAll(q.T, q.Broker, held, queentype.AckCompleted)

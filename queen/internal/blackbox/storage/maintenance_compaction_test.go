@@ -66,7 +66,7 @@ func TestCompactionRespectsLagAndDirtyRatio(t *testing.T) {
 	write("young")
 	enginetest.CompactNow(t, e)
 	enginetest.WantContents(t, e, "young", all...)
-	age(t, e.DB, "61 s")
+	storetest.NewClock(t, e.DB).Advance(61 * time.Second)
 	enginetest.CompactNow(t, e)
 	enginetest.WantContents(t, e, "young", all[1:]...)
 
@@ -81,7 +81,7 @@ func TestCompactionRespectsLagAndDirtyRatio(t *testing.T) {
 	}
 	enginetest.CompactNow(t, e)
 	enginetest.WantContents(t, e, "never", all...)
-	age(t, e.DB, "61 s")
+	storetest.NewClock(t, e.DB).Advance(61 * time.Second)
 	enginetest.CompactNow(t, e)
 	enginetest.WantContents(t, e, "never", all[1:]...)
 }

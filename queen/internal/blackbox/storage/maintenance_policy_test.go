@@ -69,7 +69,7 @@ func TestCompactionSparesTheNewestRecords(t *testing.T) {
 				t.Errorf("%+v, step %d: the log holds %q", c, step, got)
 			}
 		}
-		age(t, l.DB, "31 minutes")
+		storetest.NewClock(t, l.DB).Advance(31 * time.Minute)
 	}
 }
 

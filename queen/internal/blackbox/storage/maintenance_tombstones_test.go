@@ -2,6 +2,7 @@ package storage_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -78,22 +79,14 @@ func TestATombstoneAtTheEndOfTheLogStays(t *testing.T) {
 	enginetest.CompactedTopic(t, e, "t", func(o *queentype.QueueOptions) { o.TombstoneRetentionMs, o.CompactionLagMaxMs = 0, 1 })
 	enginetest.AppendPairs(t, e, "t", enginetest.KeyValue("a", "1"))
 	enginetest.AppendPairs(t, e, "t", enginetest.KeyValue("b", ""), enginetest.KeyValue("a", ""))
-	age(t, e.DB, "1 min")
+	storetest.NewClock(t, e.DB).Advance(time.Minute)
 	enginetest.CompactNow(t, e)
 	enginetest.WantContents(t, e, "t", "1 b=", "2 a=")
 	expireTombstones(t, e.DB)
 	enginetest.CompactNow(t, e)
 	enginetest.WantContents(t, e, "t", "2 a=")
 	enginetest.AppendPairs(t, e, "t", enginetest.KeyValue("c", "1"))
-	age(t, e.DB, "1 min")
+	storetest.NewClock(t, e.DB).Advance(time.Minute)
 	enginetest.CompactNow(t, e)
 	enginetest.WantContents(t, e, "t", "3 c=1")
-}
-
-// age makes all segments older.
-func age(t *testing.T, db *store.DB, by string) {
-	t.Helper()
-	if _, err := storetest.Pool(t, db).Exec(t.Context(), `UPDATE log_segments SET created_at = created_at - $1::text::interval`, by); err != nil {
-		t.Fatal(err)
-	}
 }

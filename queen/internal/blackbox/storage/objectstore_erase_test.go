@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"os"
 	"testing"
+	"time"
 
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/queentype"
+	"queenmq/store/storetest"
 )
 
 // After an upgrade, all files become dirty at once. Rewriting them together would double the store.
@@ -41,7 +43,7 @@ func TestDeletedRecordsAreErasedFromASharedObject(t *testing.T) {
 		}
 		collectLater := func() {
 			f.collect()
-			f.Exec(`UPDATE objects SET dirty_at = dirty_at - interval '7 days'`)
+			storetest.NewClock(f.T, f.DB).Advance(7 * 24 * time.Hour)
 			f.collect()
 		}
 		// A transaction goes to PostgreSQL, and the merger moves both topics into one object.

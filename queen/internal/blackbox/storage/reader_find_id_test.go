@@ -18,12 +18,12 @@ func TestFindIDAgreesWithTheNextPush(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
 	e, pool := enginetest.Open(t, db, func(c *queen.Config) { c.DedupCacheOff = true }), storetest.Pool(t, db)
-	const age = `UPDATE log_txns SET created_at = created_at - interval '2 hours' WHERE partition_id = $1`
 	for _, c := range []struct {
 		name      string
 		options   queentype.OptionsPatch
 		generated bool
 		truncated bool
+		age       time.Duration
 		sql       []string
 		window    time.Duration // 0: not deduplicated
 	}{
@@ -34,8 +34,8 @@ func TestFindIDAgreesWithTheNextPush(t *testing.T) {
 		{name: "last of dedupMaxIds", options: queentype.OptionsPatch{DedupMaxIDs: new(int64(2))}, window: time.Hour},
 		{name: "past dedupMaxIds", options: queentype.OptionsPatch{DedupMaxIDs: new(int64(1))}},
 		{name: "own time to live", sql: []string{`UPDATE log_txns SET ttls = '{0,1800000}' WHERE partition_id = $1`}, window: 30 * time.Minute},
-		{name: "window over", sql: []string{age}},
-		{name: "id purged", sql: []string{age, `SELECT txns_purge($1, 100, 1000000, 900, 86400)`}},
+		{name: "window over", age: 2 * time.Hour},
+		{name: "id purged", age: 2 * time.Hour, sql: []string{`SELECT txns_purge($1, 100, 1000000, 900, 86400)`}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if _, err := e.Configure(t.Context(), c.name, c.options); err != nil {
@@ -52,6 +52,7 @@ func TestFindIDAgreesWithTheNextPush(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+			storetest.NewClock(t, db).Advance(c.age)
 			for _, sql := range c.sql {
 				if _, err := pool.Exec(t.Context(), storetest.SQL(sql), parts[0].ID); err != nil {
 					t.Fatal(err)
@@ -140,7 +141,7 @@ func TestFindIDListsEveryCopy(t *testing.T) {
 		push(partition, 2)
 		e.Push(t.Context(), []queentype.Message{enginetest.Msg("q", partition, "last", "1")})
 	}
-	enginetest.Query[int](t, db, `WITH aged AS (UPDATE log_txns SET created_at = created_at - interval '2 hours') SELECT 1`)
+	storetest.NewClock(t, db).Advance(2 * time.Hour)
 	enginetest.Query[int](t, db, `SELECT count(txns_purge(id, 100, 1000000, 900, 86400)) FROM log_partitions`)
 	push("a", 2)
 	window(3600)

@@ -398,7 +398,7 @@ func TestSQLClientsAreLimitedByQueueAndWithoutABroker(t *testing.T) {
 	l.wantRefused(`queue "runaway" is among the largest`, err)
 	l.must(l.sqlPush("jobs", 1), l.Close(t.Context()))
 
-	l.must(enginetest.ErrorOf(l.sql.Exec(t.Context(), "UPDATE storage_limit SET measured_at = measured_at - interval '1 minute'")))
+	storetest.NewClock(t, l.DB).Advance(time.Minute)
 	if stored := l.flood(1, func(*enginetest.Broker, int) error { return l.sqlPush("jobs", 100<<10) }); stored == 0 {
 		t.Error("the space that was left is refused")
 	}

@@ -94,7 +94,7 @@ func TestQueueScopeKeepsTheLimitsOfTheWindow(t *testing.T) {
 	brief := queentype.Message{Queue: q.name, Partition: "0", Value: []byte("1"), Headers: []queentype.Header{{Key: "id", Value: []byte("brief")}, {Key: "queen-dedup-ttl-ms", Value: []byte("60000")}}}
 	wantErr(t, q.e.Push(t.Context(), []queentype.Message{brief})[0].Err, nil)
 	q.wantPush("new 0@1, new 0@2, duplicate 0@0", "0/a", "0/b", "1/brief")
-	q.exec(`UPDATE log_txns SET created_at = created_at - interval '2 minutes'`)
+	storetest.NewClock(t, q.e.DB).Advance(2 * time.Minute)
 	q.wantPush("new 1@0, duplicate 0@1", "1/brief", "1/a")
 	q.set(queentype.OptionsPatch{DedupMaxIDs: new(int64(1))})
 	q.wantPush("new 1@1, duplicate 0@2", "1/a", "1/b")
@@ -116,7 +116,7 @@ func TestIndexedIDsExpire(t *testing.T) {
 	for _, q := range []topic{short, long, deleted} {
 		wantErr(t, enginetest.ErrorOf(q.produceIDs(0, ids...)), nil)
 	}
-	short.exec(`UPDATE dedup_index SET stored_at = stored_at - interval '2 hours'`)
+	storetest.NewClock(t, e.DB).Advance(2 * time.Hour)
 	short.wantPush("new 1@0", "1/fresh")
 	deleted.exec(`UPDATE queues SET deleted_at = now() WHERE name = $1`, deleted.name)
 	wantErr(t, e.Retention.RetainOnce(t.Context()), nil)

@@ -321,7 +321,7 @@ func TestTransactionIsRetriedSafely(t *testing.T) {
 		t.Errorf("only its marker: %+v, want it lost", got)
 	}
 	// The marker expires: the step runs again.
-	enginetest.AgeKeys(t, storetest.Pool(t, e.DB), 3600)
+	storetest.NewClock(t, e.DB).Advance(time.Hour)
 	if got := enginetest.Transact(t, e, step); got.Reason != httptxn.RollbackNone {
 		t.Errorf("after the marker expired: %+v", got)
 	}

@@ -149,7 +149,7 @@ func TestHiddenRecordsCannotBeReachedByID(t *testing.T) {
 	for range 2 {
 		_, _, err := q.e.DB.Claim(t.Context(), store.ClaimRequest{Group: "g", Partitions: []int64{got.PartitionID}, Most: 1, Batch: 1, MaxBytes: 1, Lease: uuid.New()})
 		wantErr(t, err, nil)
-		q.exec(`UPDATE cursors SET lease_until = now()`)
+		storetest.NewClock(t, q.e.DB).Advance(time.Hour)
 	}
 	letters, _, err := q.e.DeadLetters(t.Context(), queentype.DeadQuery{Queue: q.name, Limit: 10})
 	if err != nil || len(letters) != 1 || !letters[0].Lost || letters[0].Message.Value != nil {

@@ -151,7 +151,7 @@ func TestTimeoutsAndForcedAborts(t *testing.T) {
 	q := newTopic(t, openTopic(t, func(c *queen.Config) { c.Registry = registry }))
 	q.e.StartTasks("transaction_timeouts")
 	v1, v2 := q.producer("v1", false).send(0, "a"), q.producer("v2", true).send(0, "b")
-	q.exec(`UPDATE transactional_ids SET started_at = now() - interval '1 hour'`)
+	storetest.NewClock(t, q.e.DB).Advance(time.Hour)
 	p := q.producer("live", true).send(0, "c")
 	poll.Until(t, "two timeouts and one open transaction", func() bool {
 		families, err := registry.Gather()

@@ -24,7 +24,7 @@ func TestKeysAndValuesAgreeWithAMap(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
 	e := enginetest.Open(t, db)
-	pool := storetest.Pool(t, db)
+	clock := storetest.NewClock(t, db)
 	space := 0
 	rapid.Check(t, func(t *rapid.T) {
 		space++
@@ -35,7 +35,7 @@ func TestKeysAndValuesAgreeWithAMap(t *testing.T) {
 			if rapid.IntRange(0, 3).Draw(t, "pass time") == 0 {
 				// Times are multiples of an hour, so that seconds of a slow run change nothing.
 				m.Now += 3600
-				enginetest.AgeKeys(t, pool, 3600)
+				clock.Advance(time.Hour)
 			}
 			ops := rapid.SliceOfN(rapid.Custom(func(t *rapid.T) queentype.KVOp { return enginetest.DrawOp(t, ns, m) }), 1, 6).Draw(t, "ops")
 			before := &enginetest.KVModel{Keys: map[string]enginetest.KVModelRow{}, Now: m.Now}
@@ -165,7 +165,7 @@ func TestPurgeDeletesExpiredKeys(t *testing.T) {
 	if _, err := e.KV(t.Context(), ops); err != nil {
 		t.Fatal(err)
 	}
-	enginetest.AgeKeys(t, pool, 1500)
+	storetest.NewClock(t, db).Advance(1500 * time.Second)
 	after, total := time.Time{}, 0
 	for _, want := range []int{6, 4, 0} {
 		n, upto, err := db.PurgeKV(t.Context(), after, 6)

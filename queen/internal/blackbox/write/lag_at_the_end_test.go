@@ -3,10 +3,12 @@ package write_test
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/queentype"
 	"queenmq/store"
+	"queenmq/store/storetest"
 )
 
 // commitAt commits an offset of partition 0 for the Kafka group that is named like the topic.
@@ -59,7 +61,7 @@ func TestMarkersAtTheEndAreNoLag(t *testing.T) {
 	equal(t, "the age is that of the record", q.number(`SELECT count(*) FROM consumer_lag l JOIN log_segments s ON s.created_at = l.oldest_pending_at AND s.base_offset = 4`), "1")
 
 	p.sendIDs(nil, 0, "a").end(commit)
-	q.exec(`UPDATE log_segments SET created_at = now() - interval '10 minutes'`)
+	storetest.NewClock(t, q.e.DB).Advance(10 * time.Minute)
 	wantErr(t, q.e.Merger.MergeOnce(t.Context(), enginetest.AnyPartition), nil)
 	equal(t, "merged rows that end with a marker", q.number(`SELECT count(*) FROM log_segments WHERE base_offset < 5 AND end_offset >= 5`), "1")
 	q.commitAt(4)

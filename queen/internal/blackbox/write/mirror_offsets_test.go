@@ -3,12 +3,14 @@ package write_test
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/google/uuid"
 
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/queentype"
 	"queenmq/store"
+	"queenmq/store/storetest"
 )
 
 func (m mirrored) copyAs(group string, share bool, offset int64, metadata string) string {
@@ -100,7 +102,7 @@ func TestOffsetsNeverPassTheCopy(t *testing.T) {
 	m.Want([]string{m.copy("", 1, ""), m.committed("")}, []string{"behind 0", `1 "" epoch -1`})
 
 	// An idle group's offset is kept from expiring.
-	m.Exec(`UPDATE cursors SET committed_at = committed_at - interval '2 hours'; UPDATE mirror_offsets SET committed_at = committed_at - interval '2 hours'`)
+	storetest.NewClock(t, m.DB).Advance(2 * time.Hour)
 	m.copy("g", 2, "back")
 	m.Want(m.Count(`cursors WHERE committed_at > now() - interval '1 hour'`), 1)
 

@@ -28,7 +28,7 @@ func TestATimerNeedsItsAuthorsRightsWhenItFires(t *testing.T) {
 	e.StartTasks("timers")
 	headers := []queentype.Header{{Key: "h", Value: []byte("v")}}
 	op := queentype.TimerOp{Queue: "q", Key: "k", Payload: []byte("1"), Headers: headers, Author: authorOf(t, e, users, "ann")}
-	retry := func() { e.Exec(`UPDATE timers SET keyed_due_at = now()`) }
+	retry := func() { storetest.NewClock(t, db).Advance(time.Hour) }
 	waitsFor := func(reason string) {
 		t.Helper()
 		poll.Until(t, reason, func() bool { return e.Count("timers WHERE last_error LIKE '%User:ann "+reason+"%'") == 1 })

@@ -195,7 +195,7 @@ func TestRejectedTimerIsPostponedWithAReason(t *testing.T) {
 	}
 	enginetest.Schedule(t, e, queentype.TimerOp{Queue: "q", Key: "large", Payload: []byte(strings.Repeat("x", queentype.MessageBytesMin+1)), Delay: time.Hour})
 	limit(queentype.MessageBytesMin)
-	enginetest.Query[int](t, e.DB, `UPDATE timers SET due_at = now() RETURNING 1`)
+	storetest.NewClock(t, e.DB).Advance(time.Hour)
 	enginetest.Schedule(t, e, queentype.TimerOp{Queue: "q", Key: "small", Payload: []byte("x"), Delay: -1})
 	enginetest.UntilStored(t, e, "q", queentype.DefaultPartition, 1)
 	ctx, cancel := enginetest.ContextWithTimeout()
@@ -248,9 +248,7 @@ func TestTimerFiresOnceWhenTheResponseIsLost(t *testing.T) {
 	}
 	got := enginetest.Schedule(t, e, queentype.TimerOp{Queue: "q", Key: "lost", Payload: []byte("fired-and-lost"), Delay: time.Hour})
 	l.Lose("fired-and-lost") // the firing carries the payload as it is
-	if _, err := storetest.Pool(t, db).Exec(t.Context(), `UPDATE timers SET due_at = now()`); err != nil {
-		t.Fatal(err)
-	}
+	storetest.NewClock(t, db).Advance(time.Hour)
 	enginetest.UntilFired(t, e, "q")
 	m := enginetest.UntilStored(t, e, "q", queentype.DefaultPartition, 1)
 	if l.Count() != 1 || m[0].ID != got[0].MessageID {

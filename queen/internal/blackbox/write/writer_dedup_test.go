@@ -40,15 +40,10 @@ func (r *fixture) window(queue string, seconds int) {
 	}
 }
 
-// age makes everything stored so far older.
+// age lets time pass, and replaces the broker with one that must load the window.
 func (r *fixture) age(seconds int) {
 	r.t.Helper()
-	for _, table := range []string{"log_txns", "log_segments"} {
-		if _, err := r.pool.Exec(r.t.Context(), "UPDATE "+table+" SET created_at = created_at - make_interval(secs => $1)", seconds); err != nil {
-			r.t.Fatal(err)
-		}
-	}
-	// A running broker's cache does not notice this change, so restart it.
+	storetest.NewClock(r.t, r.db).Advance(time.Duration(seconds) * time.Second)
 	r.reopen()
 }
 

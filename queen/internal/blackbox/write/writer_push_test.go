@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -197,9 +198,7 @@ func TestWindowRaisedIsHonouredAtOnce(t *testing.T) {
 	}
 	first := enginetest.PushOne(t, e, "q", "a")
 	window(60)
-	if _, err := pool.Exec(t.Context(), `UPDATE log_txns SET created_at = created_at - interval '5 minutes'`); err != nil {
-		t.Fatal(err)
-	}
+	storetest.NewClock(t, db).Advance(5 * time.Minute)
 	enginetest.PushOne(t, e, "q", "unrelated") // the broker caches a window of 60 s
 	window(3600)
 	if p := enginetest.PushOne(t, e, "q", "a"); p.Status != queentype.Duplicate || p.MessageID != first.MessageID {

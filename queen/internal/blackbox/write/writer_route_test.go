@@ -3,9 +3,11 @@ package write_test
 import (
 	"errors"
 	"testing"
+	"time"
 
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/queentype"
+	"queenmq/store/storetest"
 )
 
 //tier:gate
@@ -39,7 +41,7 @@ func TestDedupSourceAppliesToEveryWriteWithoutAnID(t *testing.T) {
 	}
 	a.Want(string(push("600000").TransactionID), "x")
 	a.Want(push("600000").Status, queentype.Duplicate)
-	a.Exec(`UPDATE log_txns SET created_at = created_at - interval '11 minutes'`)
+	storetest.NewClock(t, a.DB).Advance(11 * time.Minute)
 	a.Want(push("600000").Status, queentype.Queued)
 	a.Want(errors.Is(push("soon").Err, queentype.ErrInvalidRecord), true)
 }

@@ -3,6 +3,7 @@ package write_test
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -97,9 +98,7 @@ func TestWithheldNewMessageKeepsItsOrder(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))
 	f, out := manualFlush(t, e)
-	if _, err := storetest.Pool(t, e.DB).Exec(t.Context(), `UPDATE log_txns SET created_at = created_at - interval '2 hours'`); err != nil {
-		t.Fatal(err)
-	}
+	storetest.NewClock(t, e.DB).Advance(2 * time.Hour)
 	again := []*writer.Flush{f}
 	var err error
 	for n := 0; len(again) > 0; n++ {
