@@ -20,7 +20,7 @@ func compareGolden(t *testing.T, file, got string) {
 		return
 	}
 	test, _, _ := strings.Cut(t.Name(), "/")
-	fix := "run make test PKG=./store ARGS='-run " + test + " -update', and review the diff"
+	fix := "run make test TAGS=long PKG=./store ARGS='-run " + test + " -update', and review the diff"
 	want, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatalf("%v; %s", err, fix)

@@ -35,7 +35,7 @@ type twins struct {
 // newTwins creates the queue "q" in both databases. tables lists the queries to compare.
 func newTwins(t *testing.T, partitionCount int, tables ...string) *twins {
 	seed := cmp.Or(*twinsSeed, rand.Uint64())
-	t.Logf("to repeat these requests: go test ./store -run '^%s$' -twins.seed=%d", t.Name(), seed)
+	t.Logf("to repeat these requests: go test -tags long ./store -run '^%s$' -twins.seed=%d", t.Name(), seed)
 	w := &twins{Rand: rand.New(rand.NewPCG(seed, 0)), t: t, fast: newConsumer(t), general: newConsumer(t), tables: tables, counts: map[string]int{}}
 	w.partitions = partitions(t, w.fast.db, "q", partitionCount)
 	w.same("partitions", w.partitions, partitions(t, w.general.db, "q", partitionCount))

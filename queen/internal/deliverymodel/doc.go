@@ -26,5 +26,5 @@
 //
 // The seed is fixed. To try more sequences:
 //
-//	go test ./queen/internal/deliverymodel -timeout 1h -rapid.checks 500 -rapid.seed 7
+//	go test -tags long ./queen/internal/deliverymodel -timeout 1h -rapid.checks 500 -rapid.seed 7
 package deliverymodel
