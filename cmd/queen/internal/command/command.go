@@ -44,7 +44,7 @@ type Env struct {
 func Run(env *Env, grammar any, args []string) int {
 	env.Messages = secret.NewWriter(env.Stderr, slices.Concat(args, os.Environ()))
 	exited := -1
-	parser, err := NewParser(grammar, env, func(code int) { exited = code })
+	parser, err := NewParser(grammar, env, func(code int) { exited = code }, withoutOtherCommands(grammar, args)...)
 	if err != nil {
 		env.report(err.Error())
 		return ExitFailed
@@ -169,8 +169,8 @@ func checkEmpty(parsed *kong.Context) error {
 }
 
 // NewParser returns the parser for grammar. It calls exit after --help or --version.
-func NewParser(grammar any, env *Env, exit func(int)) (*kong.Kong, error) {
-	return kong.New(grammar,
+func NewParser(grammar any, env *Env, exit func(int), options ...kong.Option) (*kong.Kong, error) {
+	return kong.New(grammar, append(options,
 		kong.Name("queen"),
 		kong.Description("A Kafka-protocol broker and an HTTP queue with exact deduplication over PostgreSQL."),
 		kong.Writers(env.Stdout, env.Stderr),
@@ -178,5 +178,5 @@ func NewParser(grammar any, env *Env, exit func(int)) (*kong.Kong, error) {
 		kong.Exit(exit),
 		kong.PostBuild(useSharedParsers),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true, WrapUpperBound: 100}),
-	)
+	)...)
 }

@@ -49,8 +49,12 @@ func UseConfig(parsed *kong.Context) error {
 	}
 	var err error
 	c.settings, err = readSettings(c.path)
-	if err == nil {
-		err = c.checkNames(parsed.Model)
+	if err == nil && c.checkNames(parsed.Model) != nil { // a setting may be for a command that the parser has left out
+		var all *kong.Application
+		all, err = wholeModel(parsed)
+		if err == nil {
+			err = c.checkNames(all)
+		}
 	}
 	if err != nil {
 		return fmt.Errorf("configuration file %s: %w", c.path, err)

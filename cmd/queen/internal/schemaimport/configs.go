@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"queenmq/cmd/queen/internal/schemaclient"
 )
@@ -19,16 +20,19 @@ type configChange struct {
 	fields  schemaclient.Settings
 }
 
+// textLengthMax is not part of the patterns, where it would slow the start of every command.
+const textLengthMax = 125
+
 // textFields has the values that Queen accepts, because a config has no dry run.
 var textFields = map[string]*regexp.Regexp{
 	schemaclient.Level:  regexp.MustCompile(`^(NONE|(BACKWARD|FORWARD|FULL)(_TRANSITIVE)?)$`),
 	schemaclient.Policy: regexp.MustCompile(`^(STRICT|LENIENT)$`),
-	schemaclient.Group:  regexp.MustCompile(`^\PC{1,125}$`),
+	schemaclient.Group:  regexp.MustCompile(`^\PC+$`),
 }
 
 func isSupported(field string, value any) bool {
 	if text, ok := value.(string); ok {
-		return textFields[field] != nil && textFields[field].MatchString(text)
+		return textFields[field] != nil && textFields[field].MatchString(text) && utf8.RuneCountInString(text) <= textLengthMax
 	}
 	return field == schemaclient.Normalize && value == true
 }
