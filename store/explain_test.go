@@ -54,7 +54,8 @@ type planFixture struct {
 }
 
 func testPlans(t *testing.T, full bool) {
-	db := storetest.Isolated(t)
+	// In a reused database, the sizes of the indexes would decide between plans of nearly the same cost.
+	db := storetest.OpenConfig(t, storetest.NewServer(t, "autovacuum = off").Config(t, nil))
 	pool := storetest.Pool(t, db)
 	p := partitions(t, db, "q", 500)
 	first, queue := p[0], query[int64](t, pool, `SELECT id FROM queues`)

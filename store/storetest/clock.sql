@@ -6,7 +6,7 @@ GRANT USAGE ON SCHEMA test_clock TO PUBLIC;
 GRANT SELECT ON test_clock.setting TO PUBLIC;
 
 -- A broker that sees the time jump between two heartbeats assumes that its host was suspended, and leaves the cluster.
--- So the statement that reads the time for a heartbeat, store.DatabaseClockSQL, keeps the real time.
+-- So the statement that reads the time for a heartbeat, database_clock, keeps the real time.
 CREATE FUNCTION test_clock.at(timestamptz) RETURNS timestamptz LANGUAGE plpgsql STABLE STRICT AS $$
 BEGIN
     IF strpos(current_query(), 'clock_timestamp() AS now, c.registrations') > 0 THEN

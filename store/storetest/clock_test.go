@@ -5,8 +5,6 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-
-	"queenmq/store"
 )
 
 // The clock relies on the planner, so this test reads it wherever Queen's SQL can. All forms are prepared before it exists.
@@ -48,13 +46,8 @@ func TestTheClockReachesAllSQLOfOneDatabase(t *testing.T) {
 	clock.Advance(day)
 	want(began.Add(2*day), began.Add(2*day+time.Hour))
 
-	type reading struct {
-		Now           time.Time
-		Registrations int64
-		Joined        bool
-	}
-	heartbeat, err := store.Query[reading](t.Context(), db, store.DatabaseClockSQL, store.Args{{"known", []uuid.UUID{}}, {"dead_ms", 0}})
-	if err != nil || heartbeat[0].Now.After(began.Add(time.Hour)) {
+	heartbeat, err := db.ReadClock(t.Context(), []uuid.UUID{})
+	if err != nil || heartbeat.Now.After(began.Add(time.Hour)) {
 		t.Errorf("a heartbeat reads %+v, %v; want the real time", heartbeat, err)
 	}
 

@@ -84,6 +84,7 @@ func (l orderLog) report() string {
 
 func (l orderLog) awaitCheckpoints(groups int) {
 	l.T.Helper()
+	l.StartTasks("checkpoints")
 	poll.Until(l.T, "the checkpoints are current", func() bool { return l.Count(`group_checkpoints WHERE scan_from IS NULL`) == groups })
 }
 

@@ -32,7 +32,7 @@ func TestCheckpointDropsFinishedPartitionsBehindUnfinishedOnes(t *testing.T) {
 		INSERT INTO log_txns SELECT id, 0, 0, now(), 0, 0, 0, '{}' FROM log_partitions;
 		INSERT INTO subscriptions SELECT id, 'g', '-infinity' FROM queues;
 		SELECT checkpoint_advance(id, 'g', true, 1, '-infinity', 0) FROM queues`)
-	enginetest.Open(t, db)
+	enginetest.Open(t, db).StartTasks("checkpoints")
 	await(2500)
 	exec(`INSERT INTO cursors (partition_id, group_name, next_offset, kafka, committed_at, delivery_as_of)
 		SELECT id, 'g', 1, false, now(), now() FROM log_partitions WHERE number >= 1200`)

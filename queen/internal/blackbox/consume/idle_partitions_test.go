@@ -97,6 +97,7 @@ func TestReturningNameStartsAboveItsOffsetsAndReachesEveryGroup(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
 	l, other := openOrders(t, db), openOrders(t, storetest.Open(t, db))
+	l.StartTasks("outbox")
 	l.push("a", "0")
 	other.push("b", "0") // both brokers have listed the partitions
 	l.configure(deletesIdle)
@@ -227,6 +228,7 @@ func TestTablesLevelOffUnderEndlessNewNames(t *testing.T) {
 func TestOptionThatDeletesIdlePartitions(t *testing.T) {
 	t.Parallel()
 	l, ctx := openOrders(t, storetest.Isolated(t)), t.Context()
+	l.StartTasks("catalog")
 	enginetest.CreateTopic(t, l.Broker, "topic", 1)
 	for name, seconds := range map[string]int{"orders": 899, "topic": 900} {
 		if _, err := l.Configure(ctx, name, queentype.OptionsPatch{DeleteIdlePartitionsSeconds: &seconds}); !errors.Is(err, queentype.ErrInvalidConfig) {

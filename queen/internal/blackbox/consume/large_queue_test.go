@@ -56,6 +56,8 @@ func TestEachOrderGetsItsOwnPartition(t *testing.T) {
 	db := storetest.Isolated(t)
 	smallCache := func(c *queen.Config) { c.CatalogPartitionsMax = 40 }
 	a, b := enginetest.Open(t, db, smallCache), enginetest.Open(t, storetest.Open(t, db), smallCache)
+	a.StartTasks("checkpoints", "catalog")
+	b.StartTasks("checkpoints", "catalog")
 	pushOrders(t, a, 0, orders, queentype.Queued)
 	if got := drainOrders(t, b, true); len(got) != orders {
 		t.Fatalf("%d partitions had messages, want %d", len(got), orders)
@@ -156,6 +158,7 @@ func TestLargeQueueKeepsItsStateLevel(t *testing.T) {
 		l.Must(enginetest.ErrorOf(l.Pop(t.Context(), queentype.PopRequest{Queue: "orders", Partition: "order-7", Group: "named", AutoAck: true})))
 	}
 	l.Want(len(drainOrders(t, l.Broker, true)), orders)
+	l.StartTasks("checkpoints")
 	poll.Until(t, "the checkpoint has ruled out all partitions", func() bool {
 		return l.Count(`group_checkpoints WHERE scan_from IS NULL`) > 0 && l.Count(`unfinished_partitions WHERE group_name = 'g'`) == 0
 	})

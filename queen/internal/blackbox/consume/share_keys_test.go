@@ -131,7 +131,7 @@ func compactedWhileWaiting(q topic) {
 	q.merge(queentype.OptionsPatch{CleanupCompact: new(true), DirtyRatioMin: new(0.0), Configs: map[string]*string{"segment.bytes": new("14")}})
 	enginetest.CompactNow(q.T, q.Broker)
 	q.Want(len(enginetest.Contents(q.T, q.Broker, q.name)), 5)
-	q.repeatTasks("lock_expiry")
+	q.repeatTasks("removed_jobs")
 	var got []queentype.Popped
 	q.await("both keys to continue", func() bool {
 		got = append(got, enginetest.PopBatch(q.T, q.other, queentype.PopRequest{Queue: q.name, Group: q.name}))
@@ -153,8 +153,8 @@ func abortedWhileHeld(q topic) {
 	}
 	q.Want(q.rows("share_retries"), 1)
 	end(false)
-	q.runTask("lock_expiry")
-	q.Want(q.rows("share_retries"), 0)
+	q.repeatTasks("removed_jobs")
+	q.await("the hold to end", func() bool { return q.rows("share_retries") == 0 })
 	q.Want(len(q.letters()), 0)
 }
 
@@ -180,7 +180,7 @@ func purgedWhileHeld(q topic) {
 	q.Must(enginetest.ErrorOf(tx.Exec(q.T.Context(), `SELECT FROM cursors WHERE group_name = $1 FOR UPDATE`, q.name)))
 	q.trim(1)
 	q.Must(tx.Rollback(q.T.Context()))
-	q.repeatTasks("lock_expiry", "retention")
+	q.repeatTasks("removed_jobs", "lock_expiry")
 	q.popWith(r, "b1")
 }
 
