@@ -102,11 +102,15 @@ func (b backlog) awaitCheckpoints(t *testing.T, e *enginetest.Broker) {
 	})
 }
 
+func openWithCheckpoints(t *testing.T, cfg store.Config) *enginetest.Broker {
+	t.Helper()
+	return enginetest.Open(t, storetest.OpenConfig(t, cfg)).StartTasks("checkpoints", "catalog")
+}
+
 // withBrokers runs a step with two new brokers. The reader learns of writes only from the database.
 func withBrokers(t *testing.T, name string, cfg store.Config, step func(t *testing.T, writer, reader *enginetest.Broker)) {
 	t.Helper()
-	open := func(t *testing.T) *enginetest.Broker { return enginetest.Open(t, storetest.OpenConfig(t, cfg)) }
-	if !t.Run(name, func(t *testing.T) { step(t, open(t), open(t)) }) {
+	if !t.Run(name, func(t *testing.T) { step(t, openWithCheckpoints(t, cfg), openWithCheckpoints(t, cfg)) }) {
 		t.FailNow()
 	}
 }
@@ -120,7 +124,7 @@ func TestLargeQueueIsDeliveredAfterAFailover(t *testing.T) {
 	cfg := primary.Config(t, func(c *store.Config) {
 		c.URL = fmt.Sprintf("host=%s,%s user=postgres dbname=postgres", primary.Dir, standby.Dir)
 	})
-	writer, reader := enginetest.Open(t, storetest.OpenConfig(t, cfg)), enginetest.Open(t, storetest.OpenConfig(t, cfg))
+	writer, reader := openWithCheckpoints(t, cfg), openWithCheckpoints(t, cfg)
 	b := newBacklog(t, writer)
 	b.push(t, writer, "finished", 1)
 	end := enginetest.Query[string](t, writer.DB, `SELECT pg_current_wal_lsn()::text`)
