@@ -187,6 +187,7 @@ func TestNoWriteIsAcknowledgedWithoutTheStandby(t *testing.T) {
 	db := storetest.OpenConfig(t, cfg)
 	pool, e := storetest.Pool(t, db), enginetest.Open(t, db)
 	hasty := enginetest.Open(t, storetest.Open(t, db), func(c *queen.Config) { c.WriteTimeout, c.RetryMin = time.Second, 100*time.Millisecond })
+	hasty.StartTasks("catalog") // so that it sees unconfirmed changes before their retries
 
 	writes := standbyWrites(t)
 	var kept, lost []standbyFixture

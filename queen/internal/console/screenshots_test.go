@@ -171,6 +171,7 @@ func (s *site) fill() {
 		SELECT schedule('orders', 'expire/order-' || n, jsonb_build_object('order', n), now() + (n - 2) * (n - 2) * interval '31 hours',
 			key => 'customer-7', headers => '{"source": "checkout"}') FROM generate_series(1, 6) n;
 		UPDATE timers SET partition = 'eu' WHERE timer_key = 'expire/order-2' -- the topic has no such partition`))
+	s.broker.StartTasks("timers") // so that the pages show that timer's failure
 
 	const samples = 62
 	start, order := time.Now().Add(-samples*sampleInterval), 0

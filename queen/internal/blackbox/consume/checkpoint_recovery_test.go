@@ -104,7 +104,7 @@ func (b backlog) awaitCheckpoints(t *testing.T, e *enginetest.Broker) {
 
 func openWithCheckpoints(t *testing.T, cfg store.Config) *enginetest.Broker {
 	t.Helper()
-	return enginetest.Open(t, storetest.OpenConfig(t, cfg)).StartTasks("checkpoints", "catalog")
+	return enginetest.Open(t, storetest.OpenConfig(t, cfg)).StartTasks("checkpoints", "catalog", "outbox", "timers")
 }
 
 // withBrokers runs a step with two new brokers. The reader learns of writes only from the database.

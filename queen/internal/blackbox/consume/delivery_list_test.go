@@ -105,6 +105,7 @@ func TestEmptyListedQueuesCostNoQueries(t *testing.T) {
 		}
 		return true
 	}))
+	e.StartTasks(e.Background.Names()...)
 	var r queentype.PopRequest
 	for i := range queues {
 		r.Queues = append(r.Queues, queentype.PopQueue{Queue: "idle", Group: fmt.Sprint("idle-group-", i)})

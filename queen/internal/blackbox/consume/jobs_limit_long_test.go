@@ -17,6 +17,7 @@ func TestBacklogOfALimitedQueueDoesNotStopAPopByLabel(t *testing.T) {
 	runCases(t, map[string]func(topic){"limited backlog": func(free topic) {
 		const backlog = delivery.ReadyMax + 1500
 		ctx, q, limited := free.T.Context(), jobs{free, true}, free.name+"-limited"
+		q.StartTasks("checkpoints", "catalog")
 		q.name += "-free"
 		q.merge(queentype.OptionsPatch{Namespace: &q.name})
 		q.Must(enginetest.ErrorOf(q.Configure(ctx, limited, queentype.OptionsPatch{Namespace: &q.name, MaxLeased: new(1)})))

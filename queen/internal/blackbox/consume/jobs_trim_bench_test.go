@@ -39,6 +39,7 @@ func runStuckJobs(b *testing.B, stuck int64) (rate, space float64) {
 	defer cancel()
 	db := storetest.Isolated(b)
 	e, pool := enginetest.Open(b, db), storetest.Pool(b, db)
+	e.StartTasks(e.Background.Names()...)
 	must(enginetest.ErrorOf(e.Configure(ctx, "q", queentype.OptionsPatch{Merge: true, Order: new(queentype.OrderNone), DeleteCompleted: new(true), RetryDelayMs: new(hourMs)})))
 	var pushed, acked atomic.Int64
 	var running sync.WaitGroup

@@ -16,6 +16,7 @@ func TestIdleShareFetchOfManyPartitionsRarelyReadsTheirState(t *testing.T) {
 	const group, partitions = "idle-share-group", 1000
 	link, db := enginetest.OpenThroughProxy(t)
 	e := enginetest.Open(t, db, func(c *queen.Config) { c.WatchFor = time.Hour })
+	e.StartTasks(e.Background.Names()...)
 	other := enginetest.Open(t, storetest.Open(t, db))
 	enginetest.CreateTopic(t, e, "t", partitions)
 	r := queentype.ShareFetchRequest{Consumer: queentype.ShareConsumer{Group: group, Member: "m"}, MaxRecords: 10, MaxBytes: 1000}

@@ -170,6 +170,7 @@ func TestCachedMetadataIsServedDuringAnOutage(t *testing.T) {
 	var down atomic.Bool
 	a := enginetest.Open(t, db)
 	b := enginetest.Open(t, storetest.Intercept(t, db, func([]byte) bool { return !down.Load() }))
+	b.StartTasks("catalog") // its failures must not empty the cache
 	enginetest.PushOne(t, b, "kept", "a")
 	enginetest.PushOne(t, b, "deleted", "a")
 	down.Store(true)
@@ -178,7 +179,6 @@ func TestCachedMetadataIsServedDuringAnOutage(t *testing.T) {
 		t.Error(err)
 	}
 	down.Store(false)
-	b.StartTasks("catalog")
 	poll.Until(t, "the deletion is noticed", func() bool {
 		got, err := b.Queues(t.Context(), []queentype.QueueRef{{Name: "deleted"}})
 		return err == nil && errors.Is(got[0].Err, queentype.ErrUnknownQueue)

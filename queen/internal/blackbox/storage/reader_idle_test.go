@@ -28,8 +28,9 @@ func TestAnIdleFetcherReadsOnceHoweverSlowTheDatabase(t *testing.T) {
 		}
 		return true
 	}), func(c *queen.Config) {
-		c.WatchFor, c.PollMax = time.Hour, time.Hour
+		c.WatchFor, c.PollMax, c.RetentionEvery, c.CompactEvery = time.Hour, time.Hour, time.Hour, time.Hour
 	})
+	e.StartTasks(e.Background.Names()...)
 	enginetest.CreateTopic(t, e, "t", 2)
 	for i, lastEpoch := range []int32{-1, e.Cluster().Epoch - 1} {
 		item := queentype.ReadItem{Partition: enginetest.At("t", int32(i)), LastFetchedEpoch: lastEpoch}

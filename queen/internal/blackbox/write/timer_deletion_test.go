@@ -19,7 +19,7 @@ func TestTimersAndOutboxRowsAreDeletedWithTheirQueue(t *testing.T) {
 	t.Parallel()
 	ctx, db := t.Context(), storetest.Isolated(t)
 	e := enginetest.OpenStoredLog(t, db)
-	e.StartTasks("timers")
+	e.StartTasks("timers", "outbox")
 	enginetest.PushOne(t, e.Broker, "q", "first")
 	e.Exec(`SELECT schedule(q, n, '1', now() + interval '1 day') FROM generate_series(1, 3) n, unnest('{q, other}'::text[]) q;
 		INSERT INTO outbox_rejected (id, pushed_at, reason, queue) VALUES (-1, now(), '', 'q'), (-2, now(), '', 'other')`)

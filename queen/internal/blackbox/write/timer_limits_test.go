@@ -33,6 +33,7 @@ func TestStoredTimersThatAreNowRefusedStayAndStopNoOthers(t *testing.T) {
 func TestLargeTimersFireInSeveralBatches(t *testing.T) {
 	t.Parallel()
 	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
+	e.StartTasks("timers")
 	e.Exec(`SELECT schedule_bytes('q' || n % 2, n, repeat('p', 1000000)::bytea, now()) FROM generate_series(1, 16) n`)
 	poll.Until(t, "all timers have fired", func() bool { return e.Count("timers") == 0 })
 	e.Want(e.Count("partition_info WHERE end_offset = 8"), 2)

@@ -161,6 +161,7 @@ func TestCancelFromSQLReportsWhetherItWon(t *testing.T) {
 	db := storetest.Isolated(t)
 	e, other := enginetest.OpenStoredLog(t, db), enginetest.Open(t, storetest.Open(t, db))
 	e.StartTasks("timers")
+	other.StartTasks("timers")
 	enginetest.PushOne(t, other, "q", "first")
 	won := map[string]bool{"first": false}
 	for round := range 10 {

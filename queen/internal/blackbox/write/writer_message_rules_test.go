@@ -97,6 +97,7 @@ func TestEveryPathAppliesTheQueuesRules(t *testing.T) {
 	e.Want(e.Count("log_segments"), 0)
 
 	// Bad input is no failure of a task, and a healthy broker stores no report.
+	e.RunTask(t, "task_report")
 	metrics := gathered(t, registry)
 	e.Want(metrics["queen_task_failures_total timers"]+metrics["queen_task_failures_total outbox"], 0)
 	e.Want(e.Count("broker_endpoints WHERE tasks_reported_at IS NOT NULL"), 0)
