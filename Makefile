@@ -29,8 +29,8 @@ RACE     ?= dedup kafkawire queen queen/budget queen/client store/internal/connp
 	$(addprefix kafkawire/internal/,coordinator fairshare fetchsession peerwatch sharesession) \
 	$(addprefix queen/internal/,catalog delivery groupcommit objectstore peerlink reader task writer)
 # The slowest packages start first, so that they do not run alone at the end.
-SLOWEST  := cmd/queen queen/internal/deliverymodel compat/upgrade store $(addprefix queen/internal/blackbox/,consume write storage)
-NOT_RACE  = $(addprefix ./,$(SLOWEST) $(filter-out $(SLOWEST) $(RACE),$(patsubst queenmq/%,%,$(shell $(GO) list -tags long ./...))))
+SLOWEST  := $(addprefix compat/,workers upgrade manual) cmd/queen queen/internal/deliverymodel store $(addprefix queen/internal/blackbox/,consume write storage)
+NOT_RACE  = $(addprefix ./,$(SLOWEST) $(filter-out $(SLOWEST) $(RACE),$(patsubst queenmq/%,%,$(or $(shell $(GO) list -tags long ./...),$(error go list has failed)))))
 
 # Test packages share one queen binary and one PostgreSQL, instead of each making its own.
 BUILD_TEST_BINARY := $(GO) build -buildvcs=false -ldflags=-w -o bin/test/queen ./cmd/queen
@@ -125,14 +125,14 @@ race: ## Run the quick and long tests of some packages with the race detector (R
 	@.ci/need $(TEST_TOOLS) gcc
 	@$(BUILD_TEST_BINARY)
 	@$(GO_TEST) -race $(TESTFLAGS) -tags long $(addprefix ./,$(RACE)) $(ARGS)
-	@files=$$(grep -l '^//go:build.*!race' $(addsuffix /*_test.go,$(RACE))) || exit 0; \
-		$(GO_TEST) $(TESTFLAGS) -tags long -run "^($$(sed -n 's/^func \(Test[^(]*\).*/\1/p' $$files | paste -sd '|' -))$$" $$(dirname $$files | sort -u | sed 's|^|./|')
+	@files=$$(grep -l '^//go:build.*!race' $(addsuffix /*_test.go,$(RACE))); \
+		[ -z "$$files" ] || $(GO_TEST) $(TESTFLAGS) -tags long -run "^($$(sed -n 's/^func \(Test[^(]*\).*/\1/p' $$files | paste -sd '|' -))$$" $$(dirname $$files | sort -u | sed 's|^|./|')
 
 .PHONY: fuzz
 fuzz: ## Run each fuzz target (FUZZTIME=10s)
 	@.ci/need postgresql
-	@git grep -o '^func Fuzz[A-Za-z0-9_]*' -- '*_test.go' | sed 's|/[^/]*:func | |' | while read -r package name; do \
-		$(GO) test -vet=off -tags long -run '^$$' -fuzz "^$$name$$" -fuzztime $(or $(FUZZTIME),10s) "./$$package" </dev/null || exit 1; done
+	@targets=$$(git grep -o '^func Fuzz[A-Za-z0-9_]*' -- '*_test.go') && echo "$$targets" | sed 's|/[^/]*:func | |' | while read -r package name; do \
+		$(WITH_SERVER) $(GO) test -vet=off -tags long -run '^$$' -fuzz "^$$name$$" -fuzztime $(or $(FUZZTIME),10s) "./$$package" </dev/null || exit 1; done
 
 .PHONY: build-macos
 build-macos: ## Check that all packages compile for macOS
@@ -185,7 +185,7 @@ clients: ## Test third-party clients, serializers and the Queen MQ SDK (CLIENTS=
 
 .PHONY: postgres-majors
 postgres-majors: ## Run the tests on each supported PostgreSQL version (MAJORS='14 18' PKG=./store ARGS='-run Name')
-	@.ci/need pgbouncer kcat jq curl node pytest venv
+	@.ci/need pgbouncer kcat jq curl node npm pytest venv chromium seaweedfs
 	@$(BUILD_TEST_BINARY)
 	$(TEST_BINARY) $(GO) run ./compat/pgmajors/run -majors '$(MAJORS)' -- $(WITH_SERVER) $(GO) test -count=1 $(TESTFLAGS) -tags long,release $(ARGS) \
 		$(if $(filter ./...,$(PKG)),./store/... ./queen/... ./kafkawire ./cmd/queen,$(PKG))

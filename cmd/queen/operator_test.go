@@ -19,13 +19,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"queenmq/compat/testkit/level"
 	"queenmq/compat/testkit/poll"
 	"queenmq/queen/api"
 	"queenmq/queen/broker"
 	"queenmq/store/storetest"
 )
 
-var operatorSequences = flag.Int("operator.sequences", 10, "the number of sequences of TestAnOperatorsCommandsFollowTheModel")
+var operatorSequences = flag.Int("operator.sequences", level.Choose(4, 10), "the number of sequences of TestAnOperatorsCommandsFollowTheModel")
 
 // TestAnOperatorsCommandsFollowTheModel runs random commands through each interface of two brokers, including those that a
 // warning or an error advises. It checks that each group that has read the queue gets every later message, that an accepted

@@ -17,6 +17,7 @@ import (
 
 	"queenmq/compat/broker"
 	"queenmq/compat/internal/released"
+	"queenmq/compat/testkit/level"
 	"queenmq/store/storetest"
 )
 
@@ -76,17 +77,10 @@ func (r release) atLeast(name string) bool {
 	return index(r.name) >= index(name)
 }
 
-// everyRelease is set with the build tag release.
-var everyRelease bool
-
 // forEachRelease runs a test with each release, or in the gate with the newest.
 func forEachRelease(t *testing.T, test func(*testing.T, release)) {
 	t.Parallel()
-	selected := releases
-	if !everyRelease {
-		selected = releases[len(releases)-1:]
-	}
-	for _, r := range selected {
+	for _, r := range level.Choose(releases[len(releases)-1:], releases) {
 		t.Run(r.name, func(t *testing.T) {
 			t.Parallel()
 			test(t, r)

@@ -4,6 +4,8 @@
 //	client, err := kgo.NewClient(l.KafkaOptions(kgo.SeedBrokers(addr))...)
 //
 // A nil *Config connects without TLS and without credentials.
+//
+// It is for Queen's own packages, and may change in any release.
 package login
 
 import (

@@ -33,7 +33,6 @@ const (
 	BatchMagicAt      = 16
 	batchCRCAt        = 17
 	batchAttributesAt = 21
-	BatchHeaderSize   = 61
 )
 
 // today is the start time of this process. Using it as the record timestamp gives identical batches

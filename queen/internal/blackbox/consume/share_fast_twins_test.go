@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"queenmq/compat/testkit/level"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/queentype"
 	"queenmq/store"
@@ -52,7 +53,8 @@ func TestFastRecordLocksEqualTheGeneralOnes(t *testing.T) {
 			t.Logf("to repeat these calls, add -twins.seed=%d", seed)
 			w := &lockTwins{Rand: rand.New(rand.NewPCG(seed, 0)), kind: store.GroupKind(kind), byKey: byKey, alone: alone, counts: map[string]int{}}
 			w.fast, w.general = w.open(t), w.open(t)
-			for step := 0; step < 300 || min(w.counts["acks"], w.counts["grants"], w.counts["skipped"]) < 100; step++ {
+			each := level.Choose(35, 100)
+			for step := 0; step < 3*each || min(w.counts["acks"], w.counts["grants"], w.counts["skipped"]) < each; step++ {
 				w.fast.Want(step < 5000, true)
 				w.step()
 			}

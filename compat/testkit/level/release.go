@@ -1,0 +1,5 @@
+//go:build release
+
+package level
+
+const isRelease = true
