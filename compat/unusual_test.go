@@ -1,3 +1,5 @@
+//go:build long
+
 package compat
 
 import (
@@ -24,7 +26,6 @@ var basicCases = strings.Join([]string{
 	"^txn/describe-and-list", "^versions/everything-advertised-works",
 }, "|")
 
-//tier:gate
 func TestUnusualQueuesDisturbNoKafkaClient(t *testing.T) {
 	t.Parallel()
 	const partitionsMax = 100

@@ -1,3 +1,5 @@
+//go:build long
+
 package dedup
 
 import (
@@ -269,8 +271,6 @@ func TestTwiceTheBudgetDoesNotThrash(t *testing.T) {
 }
 
 // A window that fits only with less precise filters is thinned while it loads.
-//
-//tier:gate
 func TestReadingThinsWhatItReads(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

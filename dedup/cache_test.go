@@ -1,3 +1,5 @@
+//go:build long
+
 package dedup
 
 import (
@@ -361,8 +363,6 @@ func TestConfigNamesTheFieldThatIsWrong(t *testing.T) {
 }
 
 // Not parallel: it reads the process's heap.
-//
-//tier:gate
 func TestBytesAreWhatTheHeapSays(t *testing.T) {
 	for _, v := range []struct{ partitions, ids int }{{20_000, 10}, {2_000, 700}, {40, 70_000}, {2, 1_000_000}} {
 		t.Run(fmt.Sprintf("parts=%d,ids=%d", v.partitions, v.ids), func(t *testing.T) {

@@ -1,4 +1,4 @@
-//go:build long
+//go:build long && !race
 
 package dedup
 
@@ -12,9 +12,6 @@ import (
 
 // Merging changes a memory's size and the width of its suspects. It never loses an ID in the
 // window, even if blocks expire between planning and installing.
-//
-//tier:gate
-//tier:norace
 func TestMergedMemoryMissesNothing(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {

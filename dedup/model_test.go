@@ -1,3 +1,5 @@
+//go:build long
+
 package dedup
 
 import (
@@ -151,7 +153,6 @@ func history(t *rapid.T) {
 // inBubble hides the test's deadline from rapid, because synctest uses a fake clock.
 type inBubble struct{ rapid.TB }
 
-//tier:gate
 func TestNoIDInTheWindowIsMissed(t *testing.T) {
 	t.Parallel()
 	for range 4 { // each run checks 100 histories

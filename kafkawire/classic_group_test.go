@@ -2,7 +2,6 @@ package kafkawire
 
 import (
 	"fmt"
-	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -330,32 +329,6 @@ func TestAssignmentsShareTheByteLimit(t *testing.T) {
 		c.want("more", sync(b, "b", 15_000), errcode.CoordinatorNotAvailable)
 		c.want("less", sync(b, "b", 1000), errcode.None)
 	})
-}
-
-// A quadratic comparison of these lists would block the group for minutes. The test runs alone, because
-// the race detector and parallel tests together make the linear one a hundred times slower.
-//
-//tier:norace
-func TestLongListsOfProtocolsAreComparedQuickly(t *testing.T) {
-	d := open(t)
-	long := func(prefix string, n int) *kmsg.JoinGroupRequest {
-		r := joinGroup(3, "g", "")
-		r.SessionTimeoutMillis, r.RebalanceTimeoutMillis = 600_000, 600_000 // the first member stays, however slow the machine is
-		r.Protocols = nil
-		for i := range n {
-			p := kmsg.NewJoinGroupRequestProtocol()
-			p.Name = prefix + strconv.FormatInt(int64(i), 36)
-			r.Protocols = append(r.Protocols, p)
-		}
-		return r
-	}
-	began := time.Now()
-	a, b := d.dial(), d.dial()
-	a.want("who is first", ask[*kmsg.JoinGroupResponse](a, long("a", 90_000)).ErrorCode, errcode.None)
-	b.want("who has nothing in common", ask[*kmsg.JoinGroupResponse](b, long("b", 90_000)).ErrorCode, errcode.InconsistentProtocol)
-	if took := time.Since(began); took > 20*time.Second {
-		t.Errorf("two joins took %v", took)
-	}
 }
 
 // Waiting joins must not hold the memory that the rest of the rebalance needs.

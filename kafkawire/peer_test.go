@@ -1,3 +1,5 @@
+//go:build long
+
 package kafkawire
 
 import (
@@ -67,7 +69,6 @@ func TestNewPeerIsAwaited(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestForwardingKeepsTheUser(t *testing.T) {
 	t.Parallel()
 	front, owner, both := openPeers(t)

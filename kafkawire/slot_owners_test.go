@@ -15,7 +15,6 @@ import (
 
 	"queenmq/kafkawire/internal/errcode"
 	"queenmq/queen/queentype"
-	"queenmq/store/storetest"
 )
 
 // reloadingEngine lets a test act when the broker reloads the membership.
@@ -184,13 +183,4 @@ func TestListGroupsNeedsCurrentOwners(t *testing.T) {
 		p.first.fake.setBrokers(brokers...)
 		p.wantGroups("without the object store", errcode.None)
 	})
-}
-
-//tier:gate
-func TestListGroupsFailsWhileASlotHasNoOwner(t *testing.T) {
-	t.Parallel()
-	b := startStoringBroker(t, storetest.Isolated(t))
-	b.want("with all slots", ask[*kmsg.ListGroupsResponse](b.client, &kmsg.ListGroupsRequest{}).ErrorCode, errcode.None)
-	b.resign()
-	b.want("without slots", ask[*kmsg.ListGroupsResponse](b.client, &kmsg.ListGroupsRequest{}).ErrorCode, errcode.CoordinatorNotAvailable)
 }

@@ -1,3 +1,5 @@
+//go:build long
+
 package kafkawire
 
 import (
@@ -14,8 +16,6 @@ import (
 
 // A client that does not read its Fetch response is disconnected when other fetches need the
 // memory.
-//
-//tier:gate
 func TestUnreadFetchResponseIsAborted(t *testing.T) {
 	t.Parallel()
 	const size = 4 * writeBufferBytes

@@ -1,3 +1,5 @@
+//go:build long
+
 package kafkawire
 
 import (
@@ -207,7 +209,6 @@ func TestRequestsWaitForTheGroupToLoad(t *testing.T) {
 	b.wantHeartbeat(consumerHeartbeat("g", "a", 1), errcode.None, 1, "[0]")
 }
 
-//tier:gate
 func TestUnusableGroupRecords(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

@@ -1,3 +1,5 @@
+//go:build long
+
 package queen_test
 
 import (
@@ -12,8 +14,6 @@ import (
 
 // When the response to a queue or group change is lost, the caller must get the result of
 // the first attempt, not the "already exists" or "not found" of a retry.
-//
-//tier:gate
 func TestAdminChangesSurviveLostResponses(t *testing.T) {
 	t.Parallel()
 	l, db := enginetest.OpenThroughProxy(t)

@@ -1,3 +1,5 @@
+//go:build long
+
 package queen_test
 
 import (
@@ -17,8 +19,6 @@ import (
 )
 
 // A slow call during the start is neither a pause of the process nor a sole broker's replacement.
-//
-//tier:gate
 func TestASlowStartDoesNotCutTheBrokerOff(t *testing.T) {
 	t.Parallel()
 	for name, statement := range map[string]string{"membership": "FROM group_slots ORDER BY", "slots": "SELECT slots_assign"} {

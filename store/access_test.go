@@ -1,3 +1,5 @@
+//go:build long
+
 package store_test
 
 import (
@@ -7,7 +9,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestTheUpgradeGrantsTheDefaultGroupToTheReadersOfATopic(t *testing.T) {
 	t.Parallel()
 	cfg := store.Config{URL: storetest.NewServer(t, "fsync=off").URL, Schema: "queen", UnsafeDatabase: true}

@@ -1,3 +1,5 @@
+//go:build long
+
 package store_test
 
 import (
@@ -44,7 +46,6 @@ func newAppendModel(t *testing.T, source string) *appendModel {
 	return m
 }
 
-//tier:gate
 func TestFastAppendEqualsTheGeneralOne(t *testing.T) {
 	t.Parallel()
 	m := newAppendModel(t, "none")
@@ -59,7 +60,6 @@ func TestFastAppendEqualsTheGeneralOne(t *testing.T) {
 	m.compareTables()
 }
 
-//tier:gate
 func TestFastAppendOfTransactionalIDsEqualsTheGeneralOne(t *testing.T) {
 	t.Parallel()
 	m := newAppendModel(t, "header:id")
@@ -214,7 +214,6 @@ func markersByPartition(markers []store.StoredMarker) map[int64]store.SegmentRes
 	return results
 }
 
-//tier:gate
 func TestTransactionsEndTogetherAsTheyDoInTurn(t *testing.T) {
 	t.Parallel()
 	const producers = 5

@@ -1,3 +1,5 @@
+//go:build long
+
 package store_test
 
 import (
@@ -34,7 +36,6 @@ func (l *ledger) race(rounds int) (repeated int) {
 	return repeated
 }
 
-//tier:gate
 func TestAppendConcurrentIDsAreStoredOnce(t *testing.T) {
 	t.Parallel()
 	l := newLedger(t, 3600, 1)

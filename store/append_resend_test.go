@@ -1,3 +1,5 @@
+//go:build long
+
 package store_test
 
 import (
@@ -7,8 +9,6 @@ import (
 )
 
 // The row is too large to be stored inline, so each use of its hashes would read its pages again.
-//
-//tier:gate
 func TestResendReadsALargeRowOnce(t *testing.T) {
 	t.Parallel()
 	const stored, resent = 20_000, 200

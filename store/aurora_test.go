@@ -1,3 +1,5 @@
+//go:build release
+
 package store_test
 
 import (
@@ -8,7 +10,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestAuroraNeedsNoFullPageWrites(t *testing.T) {
 	t.Parallel()
 	s := storetest.NewServer(t, "full_page_writes=off")

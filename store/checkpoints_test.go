@@ -1,3 +1,5 @@
+//go:build long
+
 package store_test
 
 import (
@@ -79,7 +81,6 @@ func (c checkpointed) want(want ...int64) {
 	}
 }
 
-//tier:gate
 func TestScanFindsWorkBehindACheckpoint(t *testing.T) {
 	t.Parallel()
 	const moveBack = `UPDATE cursors SET next_offset = 0 WHERE partition_id = $1`
@@ -236,8 +237,6 @@ func TestScanFindsWorkBehindACheckpoint(t *testing.T) {
 }
 
 // A scan that followed the new partitions for ever would never return to the older ones.
-//
-//tier:gate
 func TestScanEndsWhilePartitionsArrive(t *testing.T) {
 	t.Parallel()
 	for _, advancing := range []bool{false, true} {

@@ -1,3 +1,5 @@
+//go:build long
+
 package store_test
 
 import (
@@ -9,7 +11,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestGrantComplete(t *testing.T) {
 	t.Parallel()
 	server := storetest.NewServer(t)

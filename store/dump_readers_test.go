@@ -1,3 +1,5 @@
+//go:build release
+
 package store_test
 
 import (
@@ -9,7 +11,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestAFirstInstallationSparesTheApplicationsDump(t *testing.T) {
 	t.Parallel()
 	s := storetest.NewServer(t, "fsync=off")

@@ -1,3 +1,5 @@
+//go:build release
+
 package store_test
 
 import (
@@ -38,7 +40,6 @@ func loadDump(t *testing.T, s *storetest.Server, database string, dump []byte) (
 	return cfg, poolIn(t, cfg.URL, cfg.Schema)
 }
 
-//tier:gate
 func TestASchemaOnlyDumpBecomesANewInstallation(t *testing.T) {
 	t.Parallel()
 	s := storetest.NewServer(t, "fsync=off")
@@ -83,8 +84,6 @@ func TestASchemaOnlyDumpBecomesANewInstallation(t *testing.T) {
 }
 
 // A service manager may start a broker at any moment of a restore.
-//
-//tier:gate
 func TestABrokerWaitsForTheDataOfADump(t *testing.T) {
 	t.Parallel()
 	s := storetest.NewServer(t, "fsync=off")
@@ -100,7 +99,6 @@ func TestABrokerWaitsForTheDataOfADump(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestTruncatedTablesBecomeANewInstallation(t *testing.T) {
 	t.Parallel()
 	db := storetest.New(t)
@@ -124,7 +122,6 @@ func TestTruncatedTablesBecomeANewInstallation(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestOnlyACompleteAndEmptySchemaIsInitialized(t *testing.T) {
 	t.Parallel()
 	db := storetest.New(t)

@@ -1,3 +1,5 @@
+//go:build release
+
 package store_test
 
 import (
@@ -11,7 +13,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestAFailingEventTriggerIsNamedWithItsFix(t *testing.T) {
 	t.Parallel()
 	s := storetest.NewServer(t)

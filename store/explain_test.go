@@ -19,24 +19,6 @@ var update = flag.Bool("update", false, "rewrite the golden files")
 // checked for full scans.
 const goldenVersion = 15
 
-// This test captures the executed plans of the hot statements with auto_explain, including those
-// inside functions. No plan may scan a whole table, whether the tables have over 100,000 rows or
-// none. A connection caches its plans, and may have made them while the tables were empty. Only the
-// plans on full tables are compared with the golden files.
-//
-//tier:gate
-func TestHotStatementsEnterTablesByKey(t *testing.T) {
-	t.Parallel()
-	t.Run("empty", func(t *testing.T) {
-		t.Parallel()
-		testPlans(t, false)
-	})
-	t.Run("full", func(t *testing.T) {
-		t.Parallel()
-		testPlans(t, true)
-	})
-}
-
 // planCase runs the statements of one golden file. The cases run in order, and each sees the rows of the earlier ones.
 type planCase struct {
 	name string

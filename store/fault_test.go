@@ -1,16 +1,12 @@
 package store_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
-	"strings"
 	"sync"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -100,64 +96,6 @@ func TestTerminatedWriteIsUnknownAndReadUnavailable(t *testing.T) {
 	}
 }
 
-// A call must time out when its backend is frozen, even if its context has no deadline, as in
-// background work.
-//
-//tier:gate
-func TestACallThatIsNotAnsweredEnds(t *testing.T) {
-	t.Parallel()
-	for _, c := range []struct {
-		name, table string
-		call        func(*store.DB, int64) error
-		want        error
-	}{
-		{"a write", "cursors", func(db *store.DB, p int64) error { return commit(context.Background(), db, p, 5) }, store.ErrOutcomeUnknown},
-		{"a read", "log_segments", func(db *store.DB, p int64) error {
-			_, err := db.Marks(context.Background(), []int64{p})
-			return err
-		}, store.ErrUnavailable},
-		{"a read of segments", "log_segments", func(db *store.DB, p int64) error {
-			_, err := db.Read(context.Background(), []store.ReadSpan{{Partition: p, MaxBytes: 1}}, 1, false)
-			return err
-		}, store.ErrUnavailable},
-		{"a read of keys", "kv", func(db *store.DB, _ int64) error {
-			return db.KVRead(context.Background(), []store.KVKey{{NS: "n", Key: "k"}}, nil, 1, func(store.KVRow) {})
-		}, store.ErrUnavailable},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			t.Parallel()
-			db := openNamed(t, storetest.IsolatedConfig(t), func(cfg *store.Config) {
-				cfg.LockTimeout, cfg.StatementTimeout = 6*time.Second, 7*time.Second
-			})
-			pool := storetest.Pool(t, db)
-			p := partitions(t, db, "q", 1)
-			release := holdTable(t, pool, c.table)
-			defer release()
-			for {
-				done := make(chan error, 1)
-				go func() { done <- c.call(db, p[0]) }()
-				pid := backend(t, pool, db, waiting)
-				defer func() { _ = syscall.Kill(pid, syscall.SIGCONT) }()
-				if err := syscall.Kill(pid, syscall.SIGSTOP); err != nil {
-					t.Fatal(err)
-				}
-				select {
-				case err := <-done:
-					if strings.Contains(fmt.Sprint(err), "55P03") {
-						continue // the lock timeout fired before the backend was stopped
-					}
-					if !errors.Is(err, c.want) {
-						t.Errorf("%v, want %v", err, c.want)
-					}
-				case <-time.After(2 * time.Minute):
-					t.Error("it waits for an answer that does not come")
-				}
-				return
-			}
-		})
-	}
-}
-
 func TestLostConnectionDropsIdleOnes(t *testing.T) {
 	t.Parallel()
 	db := openNamed(t, storetest.IsolatedConfig(t), nil)
@@ -193,51 +131,6 @@ func TestLostConnectionDropsIdleOnes(t *testing.T) {
 	<-done
 	if n := read.Stats().Idle + write.Stats().Idle; n != 0 {
 		t.Errorf("%d idle connections after one was terminated, want 0", n)
-	}
-}
-
-//tier:gate
-func TestTimeoutsOnTheServerAreDefinite(t *testing.T) {
-	t.Parallel()
-	cfg := storetest.IsolatedConfig(t)
-	var said bytes.Buffer // needs no lock, because the calls are sequential
-	cfg.Log = slog.New(slog.NewTextHandler(&said, nil))
-	db := openNamed(t, cfg, func(c *store.Config) { c.LockTimeout, c.StatementTimeout = 20*time.Millisecond, time.Minute })
-	pool := storetest.Pool(t, db)
-	p := partitions(t, db, "q", 1)
-	release := holdTable(t, pool, "cursors")
-	defer release()
-	if err := commit(t.Context(), db, p[0], 5); !errors.Is(err, store.ErrUnavailable) || errors.Is(err, store.ErrOutcomeUnknown) {
-		t.Errorf("lock timeout: %v, want ErrUnavailable", err)
-	}
-	release()
-
-	db = openNamed(t, cfg, func(c *store.Config) { c.LockTimeout, c.StatementTimeout = 500*time.Millisecond, 4*time.Second })
-	for _, sql := range []string{
-		`CREATE FUNCTION stall() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(60); RETURN NEW; END'`,
-		`CREATE TRIGGER stall AFTER INSERT ON cursors FOR EACH ROW EXECUTE FUNCTION stall()`,
-	} {
-		if _, err := pool.Exec(t.Context(), sql); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := commit(t.Context(), db, p[0], 5); !errors.Is(err, store.ErrUnavailable) || errors.Is(err, store.ErrOutcomeUnknown) {
-		t.Errorf("statement timeout: %v, want ErrUnavailable", err)
-	}
-	// The log names each failed call and the function in which it failed.
-	for _, want := range []string{`SQLSTATE 55P03`, `SQLSTATE 57014`, store.InstalledName("cursors_commit"), `function stall()`} {
-		if !strings.Contains(said.String(), want) {
-			t.Errorf("no %q in the log", want)
-		}
-	}
-	if strings.Contains(said.String(), "INSERT") {
-		t.Errorf("the log has statements in it:\n%s", said.String())
-	}
-	if strings.Count(said.String(), `call="commit offsets"`) != 2 {
-		t.Errorf("it is not said twice which call failed:\n%s", said.String())
-	}
-	if rows, err := db.Cursors(t.Context(), "g", p); err != nil || len(rows) != 0 {
-		t.Errorf("after both: %+v, %v; want nothing written", rows, err)
 	}
 }
 

@@ -1,3 +1,5 @@
+//go:build long
+
 package store_test
 
 import (
@@ -37,7 +39,6 @@ func migrateEdited(t *testing.T, cfg store.Config, function, old, replacement st
 	return set
 }
 
-//tier:gate
 func TestAnEditReachesOnlyItsBuildAndErrorsNameItsLine(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -54,7 +55,6 @@ func TestAnEditReachesOnlyItsBuildAndErrorsNameItsLine(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestLagViewCallsTheNewestBuild(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -83,7 +83,6 @@ func TestLagViewCallsTheNewestBuild(t *testing.T) {
 	want("between the migrations and the functions of an upgrade from 0.5.0", 0)
 }
 
-//tier:gate
 func TestFunctionsStayWhileTheirBuildCanStart(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -116,7 +115,6 @@ func TestFunctionsStayWhileTheirBuildCanStart(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestSchemaOfAnotherBuildIsNotMigrated(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.NewSchema(t)

@@ -1,3 +1,5 @@
+//go:build long
+
 package store_test
 
 import (
@@ -33,7 +35,6 @@ func newTCPHost(t *testing.T, server *pgconn.Config) *tcpHost {
 	return h
 }
 
-//tier:gate
 func TestNewConnectionsStartAtTheHostInUse(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"127.0.0.1", "localhost"} {

@@ -1,3 +1,5 @@
+//go:build long
+
 package store_test
 
 import (
@@ -7,8 +9,6 @@ import (
 )
 
 // A connection keeps the plan that it made while the table was small and had no statistics.
-//
-//tier:gate
 func TestKeyLookupReadsNoOtherKeysAtAnyTableSize(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

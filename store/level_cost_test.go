@@ -1,3 +1,5 @@
+//go:build long
+
 package store_test
 
 import (
@@ -6,7 +8,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"queenmq/compat/testkit/poll"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
@@ -63,7 +64,6 @@ func (c consumer) wantLevel(work func(round int), costs map[string]func() int) {
 	}
 }
 
-//tier:gate
 func TestScanCostsTheSameUnderAnOpenSnapshot(t *testing.T) {
 	t.Parallel()
 	for _, unfinished := range []int{0, 2} {
@@ -129,7 +129,6 @@ func checkScanCost(t *testing.T, unfinished int) {
 	}
 }
 
-//tier:gate
 func TestLimitedJobsCostTheSameUnderAnOpenSnapshot(t *testing.T) {
 	t.Parallel()
 	const perRound = 300
@@ -173,8 +172,6 @@ func TestLimitedJobsCostTheSameUnderAnOpenSnapshot(t *testing.T) {
 }
 
 // The second call is that of release 0.4.0, which stored its list of partitions in lease_limits.
-//
-//tier:gate
 func TestLeaseLimitReadsTheListOfAnOlderRelease(t *testing.T) {
 	t.Parallel()
 	c := newConsumer(t)
@@ -187,33 +184,5 @@ func TestLeaseLimitReadsTheListOfAnOlderRelease(t *testing.T) {
 		}
 		c.exec(`INSERT INTO cursors (partition_id, group_name, next_offset, kafka, committed_at, lease_end, lease_until)
 		        VALUES ($1, 'g', 0, false, now(), 0, now() + interval '1 hour')`, p[i])
-	}
-}
-
-//tier:gate
-func TestSweepReadsFewIndexEntriesUnderAnOpenSnapshot(t *testing.T) {
-	t.Parallel()
-	const partitions = 15_000
-	db := storetest.OpenConfig(t, storetest.NewServer(t, "autovacuum = off").Config(t, func(*store.Config) {}))
-	c := consumer{t, db, storetest.Pool(t, db)}
-	c.exec(`SELECT partitions_ensure('q', ARRAY(SELECT generate_series(1, $1::integer)::text))`, partitions)
-	c.exec(writeEntrySQL, query[[]int64](t, c.pool, `SELECT array_agg(id) FROM log_partitions`))
-	c.exec(`SELECT queue_delete(gen_random_uuid(), id) FROM queues`)
-	c.holdSnapshot()
-	for done := false; !done; { // small steps stand for a larger queue, or for fuller partitions
-		var err error
-		done, err = db.SweepDeleted(t.Context(), 100, 4<<20)
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	db.Close() // a session reports its statistics when it ends
-	poll.Until(t, "the statistics are reported", func() bool {
-		return query[int](t, c.pool, `SELECT sum(n_tup_del) FROM pg_stat_user_tables WHERE relname IN ('log_partitions', 'queues')`) == partitions+1
-	})
-	entries := query[int](t, c.pool, `SELECT sum(idx_tup_read) FROM pg_stat_user_indexes`) / partitions
-	t.Logf("%d index entries per partition", entries)
-	if entries > 50 {
-		t.Error("want at most 50")
 	}
 }

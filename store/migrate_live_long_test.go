@@ -5,54 +5,70 @@ package store_test
 import (
 	"errors"
 	"log/slog"
+	"strings"
 	"testing"
+	"time"
 
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
 
-func TestWaitingBrokerDoesNotDeadlockAConcurrentIndexBuild(t *testing.T) {
+func TestLongWaitsOfAMigrationAreLogged(t *testing.T) {
 	t.Parallel()
-	cfg := storetest.NewServer(t).Config(t, nil) // the build waits for every transaction in the database
-	pool := storetest.Pool(t, storetest.OpenConfig(t, cfg))
-	retries := make(retryLog, 1)
-	cfg.Log = slog.New(slog.NewTextHandler(retries, nil))
-	pid, finish := openTransaction(t, pool, `LOCK kv IN ROW EXCLUSIVE MODE`)
+	db := storetest.Isolated(t)
+	cfg, pool, lines := db.Config(), storetest.Pool(t, db), make(waitLog, 10)
+	cfg.Log = slog.New(slog.NewTextHandler(lines, nil))
+	want := func(text string) {
+		t.Helper()
+		for line := ""; !strings.Contains(line, text); {
+			select {
+			case line = <-lines:
+			case <-time.After(time.Minute):
+				t.Fatalf("no log line with %q", text)
+			}
+		}
+	}
+	_, finish := openTransaction(t, pool, `LOCK kv IN ROW EXCLUSIVE MODE`)
 	built := startMigration(t, cfg, "---- tern: disable-tx ----\nCREATE INDEX CONCURRENTLY more ON kv (version);")
-	awaitSession(t, pool, `$1 = ANY (pg_blocking_pids(pid)) AND query_start < now() - interval '0.3 s'`, pid)
-
-	cfg.Application = "waiting"
+	want("building an index")
 	started := make(chan error, 1)
 	go func() { started <- store.Migrate(t.Context(), cfg) }()
-	awaitSession(t, pool, `application_name = 'queen/waiting' AND query LIKE '%advisory_lock%'`)
+	want("waiting for another migration")
 	finish()
 	if err := errors.Join(<-built, <-started); err != nil {
 		t.Fatal(err)
 	}
-	if len(retries) > 0 {
-		t.Errorf("a lock conflict: %s", <-retries)
-	}
-	if !query[bool](t, pool, `SELECT indisvalid FROM pg_index WHERE indexrelid = 'more'::regclass`) {
-		t.Error("the index is not valid")
-	}
 }
 
-func TestMigrateUnderAPublicationOfAllTables(t *testing.T) {
+func TestBlockedMigrationLetsBrokersWorkAndFinishesLater(t *testing.T) {
 	t.Parallel()
-	existing := storetest.NewServer(t).Config(t, nil)
-	pool := storetest.Pool(t, storetest.OpenConfig(t, existing))
-	if got := query[[]string](t, pool, `SELECT array_agg(relname::text) FROM pg_class c
-		WHERE relnamespace = current_schema()::regnamespace AND relkind = 'r' AND relreplident = 'd'
-		  AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary)`); len(got) > 0 {
-		t.Errorf("tables without a replica identity: %v", got)
+	db := storetest.Isolated(t)
+	cfg, pool, p := db.Config(), storetest.Pool(t, db), partitions(t, db, "q", 1)[0]
+	retries := make(retryLog, 2)
+	cfg.Log = slog.New(slog.NewTextHandler(retries, nil))
+	_, finishDump := openTransaction(t, pool, `LOCK cursors IN ACCESS SHARE MODE`) // as pg_dump does
+	done := startMigration(t, cfg, `ALTER TABLE cursors ADD COLUMN more text DEFAULT current_setting('lock_timeout');`)
+	for i, backoff := range []string{"retry_in=200ms", "retry_in=400ms"} {
+		select {
+		case err := <-done:
+			t.Fatalf("the blocked migration ended: %v", err)
+		case line := <-retries:
+			if !strings.Contains(line, backoff) {
+				t.Errorf("want %s in %s", backoff, line)
+			}
+		}
+		if err := commit(t.Context(), db, p, int64(i)); err != nil {
+			t.Fatal(err)
+		}
 	}
-	exec(t, pool, `ALTER TABLE schema_version REPLICA IDENTITY DEFAULT; CREATE PUBLICATION p FOR ALL TABLES`)
-	if err := <-startMigration(t, existing, `CREATE TABLE more ();`); err != nil {
-		t.Errorf("existing installation: %v", err)
+	if err := store.Migrate(t.Context(), db.Config()); err != nil {
+		t.Errorf("restart of a broker that needs no migration: %v", err)
 	}
-	fresh := existing
-	fresh.Schema = "fresh"
-	if err := store.Migrate(t.Context(), fresh); err != nil {
-		t.Errorf("new installation: %v", err)
+	finishDump()
+	if err := <-done; err != nil {
+		t.Fatal(err)
+	}
+	if got := query[string](t, pool, `SELECT more FROM cursors`); got != "100ms" {
+		t.Errorf("the migration could stall writes for %s, want 100ms", got)
 	}
 }

@@ -1,8 +1,9 @@
+//go:build long
+
 package store_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
@@ -62,7 +63,6 @@ func sendHeartbeats(t *testing.T, pool *pgxpool.Pool, id int) (stop func()) {
 	return func() { cancel(); running.Wait() }
 }
 
-//tier:gate
 func TestMigrationExcludesOlderReleases(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.NewSchema(t)
@@ -115,8 +115,6 @@ func TestMigrationExcludesOlderReleases(t *testing.T) {
 }
 
 // A frozen broker must not resume on a schema from which a migration has dropped what it needs.
-//
-//tier:gate
 func TestInterruptedUpgradeHasExcludedOlderReleases(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.NewSchema(t)
@@ -131,29 +129,7 @@ func TestInterruptedUpgradeHasExcludedOlderReleases(t *testing.T) {
 	}
 }
 
-//tier:gate
-func TestInterruptedUpgradeIsNoDamage(t *testing.T) {
-	t.Parallel()
-	cfg := storetest.NewSchema(t)
-	migrateToVersion(t, cfg, poolIn(t, cfg.URL, cfg.Schema), 69)
-	if err := <-startMigration(t, cfg, `SELECT 1 / 0`); !strings.Contains(fmt.Sprint(err), "division by zero") {
-		t.Fatalf("the last migration: %v", err)
-	}
-	if pool := poolIn(t, cfg.URL, cfg.Schema); query[int](t, pool, `WITH d AS (DELETE FROM schema_files WHERE name ~ '^0076_' RETURNING 1) SELECT count(*) FROM d`) != 1 {
-		t.Error("the migration that drops objects was not recorded")
-	}
-	d, err := store.Diagnose(t.Context(), cfg) // as if the upgrade had ended just before that record
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !errors.Is(d.SchemaErr, store.ErrNotMigrated) || errors.Is(d.SchemaErr, store.ErrSchemaDamaged) {
-		t.Errorf("Diagnose: %v, want only ErrNotMigrated", d.SchemaErr)
-	}
-}
-
 // An application may always have a transaction open in which it has pushed or scheduled.
-//
-//tier:gate
 func TestUpgradePassesTheOpenTransactionOfAnApplication(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.NewSchema(t)
@@ -174,27 +150,6 @@ func TestUpgradePassesTheOpenTransactionOfAnApplication(t *testing.T) {
 	}
 }
 
-//tier:gate
-func TestAnEarlierGrantOfCompleteCoversResults(t *testing.T) {
-	t.Parallel()
-	cfg := storetest.NewSchema(t)
-	pool := poolIn(t, cfg.URL, cfg.Schema)
-	migrateToVersion(t, cfg, pool, 80) // release 0.7.0
-	worker, other := newRole(t, pool, cfg.Schema+"_worker"), newRole(t, pool, cfg.Schema+"_other")
-	exec(t, pool, `SELECT grant_complete('`+worker+`')`)
-	if err := store.Migrate(t.Context(), cfg); err != nil {
-		t.Fatal(err)
-	}
-	for role, want := range map[string]bool{worker: true, other: false} {
-		var got bool
-		err := pool.QueryRow(t.Context(), `SELECT has_function_privilege($1, 'complete(text, bigint, bigint, anycompatible)', 'EXECUTE')`, role).Scan(&got)
-		if err != nil || got != want {
-			t.Errorf("%s may store a result: %t, %v", role, got, err)
-		}
-	}
-}
-
-//tier:gate
 func TestRestrictedRoleIsSentToTheOwnerOfTheTables(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.NewSchema(t)

@@ -1,3 +1,5 @@
+//go:build long
+
 package store_test
 
 import (
@@ -41,7 +43,6 @@ func notificationCounter(t *testing.T, pool *pgxpool.Pool) func() int {
 	}
 }
 
-//tier:gate
 func TestOneCommitAtATimeNotifiesOfItsPushes(t *testing.T) {
 	t.Parallel()
 	db := storetest.OpenConfig(t, storetest.NewServer(t).Config(t, nil)) // the queue of notifications belongs to the server

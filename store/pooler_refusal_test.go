@@ -1,3 +1,5 @@
+//go:build long
+
 package store_test
 
 import (
@@ -23,7 +25,6 @@ func behindLimitedPooler(t *testing.T, db *store.DB, maxClients int64, code, mes
 	return cfg
 }
 
-//tier:gate
 func TestCallsWaitWhileAPoolerIsFull(t *testing.T) {
 	t.Parallel()
 	for code, message := range map[string]string{

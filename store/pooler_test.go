@@ -1,3 +1,5 @@
+//go:build long
+
 package store_test
 
 import (
@@ -244,8 +246,6 @@ func TestPoolerThatSharesIsRefused(t *testing.T) {
 }
 
 // Session pooling works like a direct connection, until the pooler switches to transaction mode.
-//
-//tier:gate
 func TestPoolerOfSessionsIsServedUntilItShares(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.IsolatedConfig(t)
@@ -287,8 +287,6 @@ func TestPoolerOfSessionsIsServedUntilItShares(t *testing.T) {
 }
 
 // A pooler that ignores startup parameters must not let the role's defaults weaken durability.
-//
-//tier:gate
 func TestSettingsHoldBehindAPoolerThatDropsStartupParameters(t *testing.T) {
 	t.Parallel()
 	s := storetest.NewServer(t)
@@ -320,8 +318,6 @@ func TestSettingsHoldBehindAPoolerThatDropsStartupParameters(t *testing.T) {
 
 // The next heartbeat notices that durability was turned off under open connections. Nothing is
 // written until it is turned on again.
-//
-//tier:gate
 func TestDatabaseMadeUnsafeIsNotUsed(t *testing.T) {
 	t.Parallel()
 	s := storetest.NewServer(t)

@@ -67,7 +67,6 @@ func freeze(t *testing.T, s *storetest.Server) {
 	}
 }
 
-//tier:gate
 func TestAPromotionEndsTheWaitForAFrozenPrimary(t *testing.T) {
 	t.Parallel()
 	for _, waitsFor := range []string{"a response", "a connection"} {
@@ -113,7 +112,6 @@ func TestAPromotionEndsTheWaitForAFrozenPrimary(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestASlowPrimaryIsNotLeftForAnotherWritableHost(t *testing.T) {
 	t.Parallel()
 	former := storetest.NewServer(t)
@@ -146,7 +144,6 @@ func TestASlowPrimaryIsNotLeftForAnotherWritableHost(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestAFormerPrimaryThatStillServesReadsIsLeft(t *testing.T) {
 	t.Parallel()
 	former := storetest.NewServer(t)

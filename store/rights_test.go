@@ -1,3 +1,5 @@
+//go:build long
+
 package store_test
 
 import (
@@ -16,8 +18,6 @@ import (
 
 // A role that may only change rows can use a schema that another role migrates. Errors name the
 // missing privilege and the role that can grant it.
-//
-//tier:gate
 func TestMigrateByARoleOfFewRights(t *testing.T) {
 	t.Parallel()
 	owner := storetest.NewSchema(t)

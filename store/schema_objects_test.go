@@ -1,3 +1,5 @@
+//go:build long
+
 package store_test
 
 import (
@@ -34,7 +36,6 @@ func TestExpectedObjectsEqualTheCatalog(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestDroppedObjectsAreNamed(t *testing.T) {
 	t.Parallel()
 	for damage, want := range map[string]string{

@@ -1,3 +1,5 @@
+//go:build long
+
 package store_test
 
 import (
@@ -16,7 +18,6 @@ type unorderedModel struct {
 	batches []store.RangeAck // that are not acknowledged yet
 }
 
-//tier:gate
 func TestFastUnorderedAcksEqualTheGeneralOnes(t *testing.T) {
 	t.Parallel()
 	m := &unorderedModel{twins: newTwins(t, 1, `SELECT * FROM share_ranges ORDER BY last_offset`, `SELECT * FROM leases ORDER BY id`,

@@ -1,3 +1,5 @@
+//go:build long
+
 package store_test
 
 import (
@@ -287,7 +289,6 @@ func (r *shareRun) step() {
 	}
 }
 
-//tier:gate
 func TestShareStateMatchesAPerOffsetModel(t *testing.T) {
 	t.Parallel()
 	r := newShareRun(t)

@@ -1,3 +1,5 @@
+//go:build long
+
 package store_test
 
 import (
@@ -29,7 +31,6 @@ func TestRepeatedShareCallReturnsOnlyLiveLocks(t *testing.T) {
 	r.same("after expiry", grants(id, call), "[[]]")
 }
 
-//tier:gate
 func TestShareCallCostsTheSameUnderAnOpenSnapshot(t *testing.T) {
 	t.Parallel()
 	r := newShareRun(t)

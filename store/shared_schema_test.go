@@ -1,3 +1,5 @@
+//go:build long
+
 package store_test
 
 import (
@@ -32,7 +34,6 @@ func poolIn(t *testing.T, url, schema string) *pgxpool.Pool {
 	return pool
 }
 
-//tier:gate
 func TestSchemaSharedWithAnApplication(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.NewSchema(t)
@@ -86,7 +87,6 @@ func TestSchemaSharedWithAnApplication(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestTwoInstallationsInOneDatabase(t *testing.T) {
 	t.Parallel()
 	plain := newLedger(t, 60, 1)

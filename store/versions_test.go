@@ -1,9 +1,10 @@
+//go:build long
+
 package store_test
 
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -11,12 +12,10 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"queenmq/compat/testkit/logs"
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestBrokerRestartsOnNewerCompatibleSchema(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.IsolatedConfig(t)
@@ -207,24 +206,5 @@ func TestLogTriggerNamesTheNewestFeatureLevel(t *testing.T) {
 		`SELECT pg_get_triggerdef(oid) FROM pg_trigger WHERE tgrelid = 'log_segments'::regclass AND tgname = 'refuse_outdated_broker'`)
 	if want := fmt.Sprintf("IS DISTINCT FROM '%d'", store.NewestFeatureLevel); !strings.Contains(got, want) {
 		t.Errorf("replace the trigger in a migration, so that its condition ends in %s:\n%s", want, got)
-	}
-}
-
-//tier:rotating
-func TestOnlyAnUpgradeLogsMigrations(t *testing.T) {
-	t.Parallel()
-	var log logs.Buffer
-	cfg := storetest.NewSchema(t)
-	cfg.Log = slog.New(slog.NewTextHandler(&log, nil))
-	if err := store.Migrate(t.Context(), cfg); err != nil {
-		t.Fatal(err)
-	}
-	if err := <-startMigration(t, cfg, `CREATE TABLE more ()`); err != nil {
-		t.Fatal(err)
-	}
-	for line, want := range map[string]int{"creating the schema": 1, "msg=migration": 1, "older brokers": 0} {
-		if got := strings.Count(log.String(), line); got != want {
-			t.Errorf("%d lines with %q, want %d", got, line, want)
-		}
 	}
 }

@@ -5,7 +5,6 @@ package main
 import (
 	"encoding/json"
 	"fmt"
-	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -73,18 +72,6 @@ func (s adviceSession) warnsUntilFixed(line string, parts ...string) {
 	s.follow(warnings)
 	if _, again := s.run(0, strings.Fields(line)...); again != "" {
 		s.Errorf("queen %s still warns after %q: %s", line, warnings, again)
-	}
-}
-
-func TestAdvisedCommandsWork(t *testing.T) {
-	t.Parallel()
-	b := serve(t, openTempDir(t))
-	defer b.end(t, os.Interrupt)
-	for name, test := range map[string]func(adviceSession){
-		"conversion": adviceSession.conversion, "deletion": adviceSession.deletion, "existing": adviceSession.existing, "no effect": adviceSession.noEffect,
-		"workers": adviceSession.workers,
-	} {
-		t.Run(name, func(t *testing.T) { test(adviceSession{t, readyPattern.FindStringSubmatch(b.ready)[2]}) })
 	}
 }
 

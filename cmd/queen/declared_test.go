@@ -13,7 +13,6 @@ import (
 	"queenmq/store/localpg"
 )
 
-//tier:gate
 func TestDeclaredQueuesAreCreatedOnceAndNeverChanged(t *testing.T) {
 	t.Parallel()
 	dir := openTempDir(t)
@@ -64,7 +63,6 @@ queues:
 	s.run(1, "queue", "get", "a")
 }
 
-//tier:gate
 func TestBadDeclarationsAreUsageErrors(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())

@@ -1,4 +1,4 @@
-//go:build long
+//go:build release
 
 package main
 
@@ -45,7 +45,6 @@ func isGone(path string) bool {
 	return errors.Is(err, fs.ErrNotExist)
 }
 
-//tier:gate
 func TestEphemeralBrokerEndsWithItsParent(t *testing.T) {
 	t.Parallel()
 	parent := exec.CommandContext(t.Context(), "sh", "-c", `"$0" serve --ephemeral --kafka-addr 127.0.0.1:0 --http-addr 127.0.0.1:0 --data-dir "$1" 2>&1 & read -r _`,
@@ -68,7 +67,6 @@ func TestEphemeralBrokerEndsWithItsParent(t *testing.T) {
 	poll.Until(t, "the end of the data and PostgreSQL", func() bool { return isGone(dir) && syscall.Kill(pid, 0) != nil })
 }
 
-//tier:gate
 func TestEphemeralStartRemovesOnlyWhatAKilledBrokerLeft(t *testing.T) {
 	t.Parallel()
 	parent := filepath.Dir(openTempDir(t)) + "/e"
@@ -148,7 +146,6 @@ func TestDjangoExamplePassesWithBothRunners(t *testing.T) {
 		"PGHOST="+socket, "PGPORT=5432", "PGUSER=queen_app")
 }
 
-//tier:gate
 func TestEphemeralApplicationCreatesDatabases(t *testing.T) {
 	t.Parallel()
 	app := applicationSQL(t, serveEphemeral(t, openTempDir(t)))

@@ -1,3 +1,5 @@
+//go:build long
+
 package main
 
 import (
@@ -77,7 +79,6 @@ func TestEmptyAddressVariableIsNotTheDefault(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestConfigFile(t *testing.T) {
 	t.Setenv("QUEEN_BROKER_ID", "2")
 	t.Setenv("QUEEN_CONFIG", writeTemp(t, "\ufeff# A comment.\r\nbroker-id: 1\r\nlog-level: debug\r\nQUEEN_DATA_DIR: 007\r\n"+
@@ -128,7 +129,6 @@ func TestOnlyClientsReadTheDefaultConfigFile(t *testing.T) {
 	wantParseError(t, "pop q", "shutdown-timeout has no effect")
 }
 
-//tier:gate
 func TestHelpCommand(t *testing.T) {
 	t.Parallel()
 	for _, name := range [][]string{nil, {"topic"}, {"topic", "create"}} {
@@ -145,7 +145,6 @@ func TestHelpCommand(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestCompletion(t *testing.T) {
 	t.Parallel()
 	for line, want := range map[string]string{

@@ -25,7 +25,6 @@ type idleSession struct {
 	pool *pgxpool.Pool
 }
 
-//tier:gate
 func TestQueueThatDeletesIdlePartitions(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.NewSchema(t)

@@ -31,8 +31,6 @@ var operatorSequences = flag.Int("operator.sequences", level.Choose(4, 10), "the
 // TestAnOperatorsCommandsFollowTheModel runs random commands through each interface of two brokers, including those that a
 // warning or an error advises. It checks that each group that has read the queue gets every later message, that an accepted
 // option is in force, and that a command that reports success has had its effect. operator_model_test.go has the rules.
-//
-//tier:gate
 func TestAnOperatorsCommandsFollowTheModel(t *testing.T) {
 	t.Parallel()
 	database := storetest.IsolatedConfig(t)

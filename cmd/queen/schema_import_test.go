@@ -1,4 +1,4 @@
-//go:build long
+//go:build release
 
 package main
 
@@ -21,7 +21,6 @@ import (
 	"testing"
 )
 
-//tier:gate
 func TestSchemaImportFromQueen(t *testing.T) {
 	t.Parallel()
 	old, s := schemaSession(t), schemaSession(t)
@@ -129,7 +128,6 @@ func foreignRegistry(subjects map[string]string) http.Handler {
 	})
 }
 
-//tier:gate
 func TestSchemaImportFromAnotherRegistry(t *testing.T) {
 	t.Parallel()
 	const guid = "0a1b2c3d-0000-3000-8000-000000000001"

@@ -1,4 +1,4 @@
-//go:build long
+//go:build release
 
 package main
 
@@ -33,7 +33,6 @@ func (s cliSession) register(subjectAndFlags, schema string) {
 	s.expect("schema register "+subjectAndFlags+" -", schema, 0, `"status":"registered"`)
 }
 
-//tier:gate
 func TestSchemaCommands(t *testing.T) {
 	t.Parallel()
 	address := schemaSession(t).http

@@ -1,3 +1,5 @@
+//go:build long
+
 package main
 
 import (
@@ -7,7 +9,6 @@ import (
 	"queenmq/cmd/queen/internal/command"
 )
 
-//tier:gate
 func TestFlagsWithoutEffectAreRejected(t *testing.T) {
 	const external = "--database-url=postgres://127.0.0.1:1/x"
 	rejected := func(flag, fix, line string) {

@@ -1,3 +1,5 @@
+//go:build long
+
 package chaos
 
 import (
@@ -105,7 +107,6 @@ var workloads = []struct {
 	{"two-deliveries", func(s *scenario) workload { return startDeliveryLimit(s, 2) }},
 }
 
-//tier:target
 func TestAllFeaturesUnderFaults(t *testing.T) {
 	t.Parallel()
 	p := readPlan(t)

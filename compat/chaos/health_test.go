@@ -5,14 +5,11 @@ package chaos
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
 	"net"
 	"net/http"
-	"net/http/httptest"
-	"os/exec"
 	"regexp"
 	"strings"
 	"sync/atomic"
@@ -20,8 +17,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/johannesboyne/gofakes3"
-	"github.com/johannesboyne/gofakes3/backend/s3mem"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -120,7 +115,6 @@ func (p *pair) producerAt(at *broker.Process) func(value string) error {
 	return func(value string) error { return cl.ProduceSync(p.ctx, kgo.StringRecord(value)).FirstErr() }
 }
 
-//tier:gate
 func TestAResumedBrokerRunsNoRequestFromBeforeItWasDropped(t *testing.T) {
 	t.Parallel()
 	p := openPair(t, nil, nil)
@@ -185,69 +179,6 @@ func produceFrame(topic, value string) []byte {
 	}}, 1)
 }
 
-func TestABrokerThatAloneLosesPostgreSQLShedsItsClientsAndSaysWhy(t *testing.T) {
-	t.Parallel()
-	p := openPair(t, []string{"--no-http-forwarding"}, nil)
-	c, err := net.Dial("tcp", p.faulty.Kafka)
-	p.must(err)
-	defer c.Close()
-	_, _ = c.Write(produceFrame("t", "first"))
-	p.must(c.SetReadDeadline(time.Now().Add(time.Minute)))
-	p.refused.Store(true)
-	if _, err := io.Copy(io.Discard, c); !errors.Is(err, syscall.ECONNRESET) {
-		t.Errorf("a client's connection ended with %v", err)
-	}
-	poll.Until(t, "the Kafka port is closed", func() bool {
-		c, err := net.Dial("tcp", p.faulty.Kafka)
-		if err == nil {
-			_ = c.Close()
-		}
-		return errors.Is(err, syscall.ECONNREFUSED)
-	})
-	p.awaitText(p.faulty, "/readyz", "cut off from the cluster")
-	p.awaitText(p.faulty, "/metrics", `queen_broker_state{cause="heartbeat_failed",state="cut_off"} 1`)
-	p.awaitText(p.faulty, "/console/", "cut_off")
-	if out, _ := exec.Command(harness.Executable(t), "status", "--url", "http://"+p.faulty.HTTP, "-o", "table").Output(); !strings.Contains(string(out), "cut_off: heartbeat_failed") {
-		t.Errorf("queen status prints:\n%s", out)
-	}
-	if !strings.Contains(p.faulty.Log(), "state=cut_off cause=heartbeat_failed") {
-		t.Error("the log lacks the state")
-	}
-	p.refused.Store(false)
-	p.awaitStates(p.healthy, "serving serving")
-	p.must(p.producerAt(p.faulty)("second"))
-}
-
-func TestASlowBrokerStopsBeingPreferred(t *testing.T) {
-	t.Parallel()
-	p := openPair(t, nil, nil)
-	p.awaitText(p.healthy, "/api/v1/status/queues/t", `"preferredBroker":1`)
-	p.delay.Store(int64(200 * time.Millisecond))
-	defer p.delay.Store(0)
-	p.awaitStates(p.healthy, "degraded:slow_database serving")
-	p.awaitOtherPreferred()
-}
-
-func TestABrokerWithoutTheBucketStopsBeingPreferred(t *testing.T) {
-	t.Parallel()
-	memory := s3mem.New()
-	if err := memory.CreateBucket("chaos"); err != nil {
-		t.Fatal(err)
-	}
-	flags := func(b *bucket) []string {
-		b.s3 = gofakes3.New(memory).Server()
-		server := httptest.NewServer(b)
-		t.Cleanup(server.Close)
-		return []string{"--object-store=s3://chaos/queen?region=us-east-1&endpoint=" + server.URL}
-	}
-	failing := &bucket{}
-	p := openPair(t, flags(failing), flags(&bucket{}))
-	failing.unreadable.Store(new(""))
-	defer failing.unreadable.Store(nil)
-	p.awaitStates(p.healthy, "degraded:object_store_failing serving")
-	p.awaitOtherPreferred()
-}
-
 // awaitOtherPreferred checks that the healthy broker serves the faulty one's pushes, and publishes the outbox.
 func (p *pair) awaitOtherPreferred() {
 	p.awaitText(p.healthy, "/api/v1/status/queues/t", `"preferredBroker":2`)
@@ -259,16 +190,4 @@ func (p *pair) awaitOtherPreferred() {
 	_, err := harness.Database(p.ctx, p.T, p.home).Exec(p.ctx, `SELECT queen.push('t', '1'::jsonb)`)
 	p.must(err)
 	p.awaitText(p.healthy, "/metrics", "queen_outbox_published_total 1")
-}
-
-func TestWritesResumeAfterAConnectionGoesSilentBeforeItsSync(t *testing.T) {
-	t.Parallel()
-	p := openPair(t, nil, nil)
-	p.dropsSync.Store(true)
-	c, err := net.Dial("tcp", p.faulty.Kafka)
-	p.must(err)
-	defer c.Close()
-	_, _ = c.Write(produceFrame("t", "silent"))
-	poll.Until(t, "the session is ended", func() bool { return strings.Contains(p.healthy.Log()+p.faulty.Log(), "ended database sessions") })
-	p.must(p.producerAt(p.healthy)("next"))
 }

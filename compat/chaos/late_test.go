@@ -48,8 +48,6 @@ func request(ctx context.Context, p *broker.Process, method, path string, body a
 // An append that reaches PostgreSQL after its own retry stores nothing. If an append's response is
 // lost, the retry returns the original offset. Both hold for a queue with a dedup window, for one
 // without, and for a Kafka batch.
-//
-//tier:gate
 func TestALateFirstAttemptStoresNothing(t *testing.T) {
 	t.Parallel()
 	ctx := harness.Within(t, 2*time.Minute)

@@ -54,8 +54,6 @@ func awaitBlockedAppend(ctx context.Context, t *testing.T, tx pgx.Tx) {
 }
 
 // The batches for the locked partition exceed the memory for requests.
-//
-//tier:gate
 func TestALockedPartitionDelaysOnlyItsOwnProducer(t *testing.T) {
 	t.Parallel()
 	ctx, home := harness.Within(t, 3*time.Minute), broker.TempDataDir(t)
@@ -84,8 +82,6 @@ func TestALockedPartitionDelaysOnlyItsOwnProducer(t *testing.T) {
 }
 
 // The stall outlasts the 10 s after which a stopping broker refuses other writes. Most requests are still in the socket.
-//
-//tier:gate
 func TestAStoppingBrokerStoresTheBatchesWithoutAcks(t *testing.T) {
 	t.Parallel()
 	ctx, home := harness.Within(t, 3*time.Minute), broker.TempDataDir(t)

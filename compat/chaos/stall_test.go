@@ -25,8 +25,6 @@ import (
 
 // Commits stall for longer than the broker's own timeouts, and then all of PostgreSQL stands still for longer than a
 // heartbeat lasts. No writer has idempotence or ids, and none reaches its own timeout.
-//
-//tier:gate
 func TestAStallOfPostgreSQLCostsOnlyTime(t *testing.T) {
 	t.Parallel()
 	ctx, home := harness.Within(t, 4*time.Minute), broker.TempDataDir(t)
@@ -120,8 +118,6 @@ func TestAStallOfPostgreSQLCostsOnlyTime(t *testing.T) {
 }
 
 // kcat has no idempotence and many batches in flight, and exits if its only connection ends.
-//
-//tier:gate
 func TestKcatKeepsItsOrderAndItsConnectionBehindAHeldID(t *testing.T) {
 	t.Parallel()
 	const records, held = 5000, 5

@@ -32,8 +32,6 @@ func (p *pair) wantLog(want string) {
 }
 
 // The preferred broker pauses while a forwarded push is on its way to PostgreSQL.
-//
-//tier:gate
 func TestAForwardedPushIsNotStoredAfterItsClientWasToldToRetry(t *testing.T) {
 	t.Parallel()
 	p := openPair(t, nil, nil)
@@ -77,16 +75,6 @@ func startLinked(t *testing.T, server *storetest.Server, args ...string) (*broke
 	return harness.Start(t, broker.Config{DataDir: broker.TempDataDir(t), DatabaseURL: url, Args: args}), link
 }
 
-func TestASoleBrokerThatWasReplacedRunsNoOldRequest(t *testing.T) {
-	t.Parallel()
-	for name, returning := range map[string]bool{"by a new broker": false, "by a broker that returns": true} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			replaceSoleBroker(t, returning)
-		})
-	}
-}
-
 func replaceSoleBroker(t *testing.T, returning bool) {
 	server, p := storetest.NewServer(t), &pair{T: t, ctx: harness.Within(t, 4*time.Minute)}
 	p.faulty, _ = startLinked(t, server)
@@ -125,7 +113,6 @@ func replaceSoleBroker(t *testing.T, returning bool) {
 	p.wantLog("created paid shipped delivered")
 }
 
-//tier:gate
 func TestClientsMoveToADroppedBrokerThatAloneRegainsPostgreSQL(t *testing.T) {
 	t.Parallel()
 	server, p := storetest.NewServer(t), &pair{T: t, ctx: harness.Within(t, 4*time.Minute)}

@@ -25,7 +25,6 @@ import (
 	"queenmq/queen/client"
 )
 
-//tier:gate
 func TestOrderAndOrderedAreOneSetting(t *testing.T) {
 	t.Parallel()
 	q := newJobQueue(t)
@@ -75,7 +74,6 @@ func TestOrderAndOrderedAreOneSetting(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestShareGroupChangesItsOrderOnlyWhenIdle(t *testing.T) {
 	t.Parallel()
 	harness.On(t, harness.Shared(t), func(ctx context.Context, k *suite.T) {
@@ -120,7 +118,6 @@ func (s *keySequences) count() int {
 	return s.completed
 }
 
-//tier:gate
 func TestWorkersAndShareConsumersKeepTheOrderOfKeys(t *testing.T) {
 	t.Parallel()
 	const records = 600

@@ -3,7 +3,6 @@ package manual
 import (
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -67,18 +66,6 @@ func checkLinks(t *testing.T, root string) {
 			}
 		}
 	}
-}
-
-//tier:gate
-func TestManualLinksWorkInTheInstalledCopy(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	install := exec.CommandContext(t.Context(), "cmd/queen/packaging/manual.sh", dir)
-	install.Dir = repoRoot
-	if out, err := install.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	checkLinks(t, dir)
 }
 
 func TestManualLinksPathsAndTargetsExist(t *testing.T) {

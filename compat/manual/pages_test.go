@@ -1,4 +1,4 @@
-//go:build long
+//go:build release
 
 package manual
 
@@ -10,7 +10,6 @@ import (
 	"queenmq/compat/internal/harness"
 )
 
-//tier:target
 func TestManualExamplesPrintWhatTheyShow(t *testing.T) {
 	t.Parallel()
 	for _, page := range manualPages(t)[1:] {

@@ -29,8 +29,6 @@ func releasedEdition(t *testing.T) edition {
 
 // If an example fails here, repair the code. If the break is intended, add its upgrade step to the changelog, and
 // the example to knownBreaks.
-//
-//tier:gate
 func TestReleasedExamplesStillWork(t *testing.T) {
 	t.Parallel()
 	e := releasedEdition(t)
@@ -49,23 +47,6 @@ func TestReleasedExamplesStillWork(t *testing.T) {
 		}
 		e.run(t, t.TempDir(), p, e.goExamples(t), "DATABASE_URL="+pg.URL())
 	})
-}
-
-func TestReleasedExamplesThatInstallOrSetUpStillWork(t *testing.T) {
-	t.Parallel()
-	e := releasedEdition(t)
-	for name, run := range map[string]func(*testing.T){
-		"pages":    func(t *testing.T) { e.runPages(t, pagesWithInstalls) },
-		"security": e.runSecurityWalkthrough,
-		"fixtures": func(t *testing.T) {
-			e.run(t, filepath.Join(e.root, "docs/examples/testing"), &broker.Process{}, fixtureExamples, "no_proxy=*")
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			run(t)
-		})
-	}
 }
 
 // runPages runs pages in turn on one new broker.

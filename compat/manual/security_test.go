@@ -11,11 +11,6 @@ import (
 	"queenmq/compat/internal/harness"
 )
 
-func TestManualSecurityWalkthrough(t *testing.T) {
-	t.Parallel()
-	current.runSecurityWalkthrough(t)
-}
-
 const securityPage = "docs/security.md"
 
 func (e edition) walkthroughBlocks(t *testing.T) []codeBlock {

@@ -14,7 +14,6 @@ import (
 	"queenmq/compat/internal/harness"
 )
 
-//tier:gate
 func TestAnAdminPasswordClosesTheLoopbackListeners(t *testing.T) {
 	t.Parallel()
 	p := harness.Start(t, broker.Config{DataDir: broker.TempDataDir(t), Env: []string{"QUEEN_ADMIN_PASSWORD=" + password}})

@@ -425,7 +425,6 @@ func seekLiveGroup(f *fixture, protocol ...kgo.Opt) {
 	f.wantOffsets(f.group, records, -1)
 }
 
-//tier:gate
 func TestEveryEntryPointFollowsTheSameRules(t *testing.T) {
 	cluster := startCluster(t)
 	for _, c := range cases {

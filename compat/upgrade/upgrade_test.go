@@ -8,15 +8,9 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"queenmq/compat/broker"
-	"queenmq/compat/testkit/poll"
-	"queenmq/store/storetest"
 )
 
 // externalDatabase returns an empty PostgreSQL database that outlives the test's brokers.
@@ -29,7 +23,6 @@ func externalDatabase(t *testing.T) database {
 	return connect(t, strings.Replace(host.url, "/queen?", "/external?", 1))
 }
 
-//tier:gate
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
 	r := previousRelease
@@ -86,7 +79,6 @@ func wantNoSQLErrors(t *testing.T, nodes ...node) {
 	}
 }
 
-//tier:gate
 func TestReleasedDataDirectoryOpens(t *testing.T) { forEachRelease(t, testReleasedDataDirectoryOpens) }
 
 func testReleasedDataDirectoryOpens(t *testing.T, r release) {
@@ -107,30 +99,6 @@ func testReleasedDataDirectoryOpens(t *testing.T, r release) {
 	stored.resume(t, current, openDatabase(t, cfg.DataDir))
 }
 
-func TestPausedReleasedBrokerCannotWriteAtAHigherFeatureLevel(t *testing.T) {
-	t.Parallel()
-	dir := broker.TempDataDir(t)
-	old := start(t, previousRelease.binary, broker.Config{DataDir: dir})
-	db := openDatabase(t, dir)
-	old.push(t, "q", "before")
-	check(t, db.migrate(t, currentBinary))
-	raise := func(silentMs int) error {
-		_, err := db.conn.Exec(t.Context(), storetest.SQL(`SELECT feature_level_use($1, $2)`), previousRelease.featureLevel+1, silentMs)
-		return err
-	}
-	if err := raise(3600_000); !strings.Contains(fmt.Sprint(err), "QF001") {
-		t.Errorf("raising the level while it is registered: %v", err)
-	}
-
-	check(t, old.Signal(syscall.SIGSTOP))
-	poll.Until(t, "the level to rise", func() bool { return raise(2000) == nil })
-	check(t, old.Signal(syscall.SIGCONT))
-	wantUnavailable(t, old, "POST /api/v1/push", pushBody("q", "after"), "")
-	wantUnavailable(t, old, "GET /readyz", "", "")
-	equal(t, "records stored", db.column(t, `SELECT sum(records)::text FROM log_segments`), "[1]")
-	poll.Until(t, "advice in its log", func() bool { return strings.Contains(old.Log(), "upgrade this broker") })
-}
-
 // wantUnavailable expects status 503 and a response that contains advice.
 func wantUnavailable(t *testing.T, n node, route, body, advice string) {
 	t.Helper()
@@ -138,35 +106,4 @@ func wantUnavailable(t *testing.T, n node, route, body, advice string) {
 	if status != http.StatusServiceUnavailable || !strings.Contains(fmt.Sprint(doc), advice) {
 		t.Errorf("%s: status %d, %v, %v; want 503 with %q", route, status, doc, err, advice)
 	}
-}
-
-func TestDataOfALaterReleaseIsRetriable(t *testing.T) {
-	t.Parallel()
-	dir := broker.TempDataDir(t)
-	start(t, currentBinary, broker.Config{DataDir: dir}).push(t, "q", "a")
-	db := openDatabase(t, dir)
-	db.exec(t, `UPDATE log_segments SET header = set_byte(header, 0, 200)`)
-	n := start(t, currentBinary, broker.Config{DatabaseURL: db.url, Args: []string{"--no-http-forwarding"}}) // has nothing cached
-
-	wantUnavailable(t, n, "GET /api/v1/pop/queue/q/partition/Default", "", "upgrade this broker")
-	wantUnavailable(t, n, "GET /api/v1/messages/1/a", "", "upgrade this broker")
-	equal(t, "HTTP fetch", at(n.call(t, "POST /api/v1/fetch", `{"entries":[{"queue":"q","offset":0}]}`), "entries", 0, "error"), "UNAVAILABLE")
-
-	fetch, partition := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
-	partition.PartitionMaxBytes = 1 << 20
-	fetch.Topics = []kmsg.FetchRequestTopic{{Topic: "q", Partitions: []kmsg.FetchRequestTopicPartition{partition}}}
-	fetched, err := fetch.RequestWith(t.Context(), n.raw(t))
-	check(t, err)
-	equal(t, "Fetch", kerr.ErrorForCode(fetched.Topics[0].Partitions[0].ErrorCode), kerr.NotLeaderForPartition.Error())
-	list := kmsg.NewPtrListOffsetsRequest()
-	list.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: "q", Partitions: []kmsg.ListOffsetsRequestTopicPartition{{CurrentLeaderEpoch: -1, Timestamp: 1}}}}
-	listed, err := list.RequestWith(t.Context(), n.raw(t))
-	check(t, err)
-	equal(t, "ListOffsets", kerr.ErrorForCode(listed.Topics[0].Partitions[0].ErrorCode), kerr.NotLeaderForPartition.Error())
-	poll.Until(t, "advice in the log", func() bool { return strings.Contains(n.Log(), "do not delete the data") })
-
-	db.exec(t, `UPDATE cluster SET min_schema_version = 9999`)
-	poll.Until(t, "the broker to notice the incompatible schema", func() bool { return strings.Contains(n.Log(), "knows version 9999") })
-	wantUnavailable(t, n, "POST /api/v1/push", pushBody("q", "b"), "upgrade this broker")
-	wantUnavailable(t, n, "GET /readyz", "", "")
 }

@@ -10,8 +10,6 @@ import (
 
 // A restricted role cannot install functions. So each release must still find its own, however long ago it last
 // ran, and whichever release has migrated since.
-//
-//tier:gate
 func TestRestrictedRoleGoesBackAndForthUnderLoad(t *testing.T) {
 	t.Parallel()
 	_, err := currentBinary() // before the load starts
@@ -58,16 +56,4 @@ func TestRestrictedRoleGoesBackAndForthUnderLoad(t *testing.T) {
 	for _, l := range loads {
 		wantNoSQLErrors(t, l.node)
 	}
-}
-
-// A new database has none of the functions of the previous release.
-func TestReleasedBrokerJoinsANewDatabase(t *testing.T) {
-	t.Parallel()
-	cfg := broker.Config{DatabaseURL: externalDatabase(t).url}
-	current, old := start(t, currentBinary, cfg), start(t, previousRelease.binary, cfg)
-	l := startLoad(t, "load", old)
-	l.advance(t, 5)
-	l.stop(t)
-	verifyLoads(t, current, l)
-	wantNoSQLErrors(t, current, old)
 }

@@ -32,8 +32,6 @@ var scenarios = []func(*rig){
 }
 
 // The workers of all languages behave alike.
-//
-//tier:gate
 func TestWorkersConform(t *testing.T) {
 	t.Parallel()
 	dir := installed(t)

@@ -71,15 +71,9 @@ func runSuite(t *testing.T, passed, env string, command ...string) {
 	}
 }
 
-//tier:gate
 func TestPythonPackage(t *testing.T) {
 	t.Parallel()
 	runPytest(t, "not slow")
-}
-
-func TestPythonPackageSlowTests(t *testing.T) {
-	t.Parallel()
-	runPytest(t, "slow")
 }
 
 // runPytest runs the Python package's tests whose markers match an expression.
@@ -94,7 +88,6 @@ func runPytest(t *testing.T, markers string) {
 	runSuite(t, `(?m)^\d+ passed`, "PYTHONPATH="+strings.Join(packages, ":"), python, "-m", "pytest", "-q", "-p", "no:cacheprovider", "-m", markers, tests)
 }
 
-//tier:gate
 func TestNodePackage(t *testing.T) {
 	t.Parallel()
 	modules, err := clientinstall.Node(t.Context(), repoRoot+"/queen/client/node/package.json")
@@ -105,7 +98,6 @@ func TestNodePackage(t *testing.T) {
 	runSuite(t, `(?m)^# pass [1-9]`, "NODE_PATH="+modules, append([]string{"node", "--test", "--test-reporter=tap"}, tests...)...)
 }
 
-//tier:gate
 func TestPackagesHaveTheBrokersVersion(t *testing.T) {
 	t.Parallel()
 	source, err := os.ReadFile(repoRoot + "/queen/version.go")

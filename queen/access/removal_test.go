@@ -1,3 +1,5 @@
+//go:build long
+
 package access_test
 
 import (
@@ -32,7 +34,6 @@ func (m *plainRights) mayRead(user, topic string) bool {
 	return !m.disabled[user] && !m.removed[user] && found[access.Allow] && !found[access.Deny]
 }
 
-//tier:gate
 func TestRemovingAUserOrAnAllowNeverAddsARight(t *testing.T) {
 	t.Parallel()
 	ctx, db := t.Context(), storetest.Isolated(t)

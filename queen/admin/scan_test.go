@@ -1,3 +1,5 @@
+//go:build long
+
 package admin
 
 import (
@@ -15,7 +17,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestOnePageCrossesTheGapsOfAMirroredTopic(t *testing.T) {
 	t.Parallel()
 	b := enginetest.Open(t, storetest.Isolated(t))

@@ -1,3 +1,5 @@
+//go:build long
+
 package broker
 
 import (
@@ -211,7 +213,6 @@ func (s *ownedServer) Done() <-chan struct{}      { return s.done }
 func (s *ownedServer) Err() error                 { return io.ErrUnexpectedEOF }
 func (s *ownedServer) Stop(context.Context) error { s.stopped = true; return nil }
 
-//tier:gate
 func TestOwnDatabaseIsWatchedAndStopped(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)
@@ -255,7 +256,6 @@ func TestBadConfigsAreRefused(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestTwoBrokersInOneProcess(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)
@@ -271,7 +271,6 @@ func TestTwoBrokersInOneProcess(t *testing.T) {
 	consume(t, second, `"once"`).Close()
 }
 
-//tier:gate
 func TestGroupsAreDrainedOnlyToAPeerWithAnAddress(t *testing.T) {
 	t.Parallel()
 	const draining = "redirecting group members"

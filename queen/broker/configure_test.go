@@ -1,3 +1,5 @@
+//go:build long
+
 package broker
 
 import (
@@ -96,7 +98,6 @@ func (u user) stored(name string) queentype.Queue {
 	return got.Queue
 }
 
-//tier:gate
 func TestConcurrentOptionChangesRunOneAfterTheOther(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)
@@ -168,7 +169,6 @@ func TestConcurrentOptionChangesRunOneAfterTheOther(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestAPresetKeepsAHistory(t *testing.T) {
 	t.Parallel()
 	u := userOf(t, start(t, testConfig(t)))
@@ -211,7 +211,6 @@ func TestAPresetKeepsAHistory(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestConfigureAfterALookupCreatesTheQueue(t *testing.T) {
 	t.Parallel()
 	u := userOf(t, start(t, testConfig(t)))

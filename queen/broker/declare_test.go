@@ -1,3 +1,5 @@
+//go:build long
+
 package broker
 
 import (
@@ -97,7 +99,6 @@ func TestADeclarationFailsIfItsUserMayNotApplyIt(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestTheConfigurationFileChangesADeclaredTopic(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)

@@ -1,3 +1,5 @@
+//go:build long
+
 package broker
 
 import (
@@ -32,7 +34,6 @@ func (u user) popAll(queue, group string) (msgs int) {
 	return msgs
 }
 
-//tier:gate
 func TestDeclarationConvertsOnlyWhatNobodyHasConfigured(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)
@@ -118,7 +119,6 @@ func TestConfigurationConvertsAQueueAndSparesOthers(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestDeclaringOrderedFalseContradictsOrderByKey(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)
@@ -135,7 +135,6 @@ func TestDeclaringOrderedFalseContradictsOrderByKey(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestRetryDefaultsGiveWayToChosenOptions(t *testing.T) {
 	t.Parallel()
 	u := userOf(t, start(t, testConfig(t)))

@@ -1,3 +1,5 @@
+//go:build long
+
 package broker
 
 import (
@@ -15,7 +17,6 @@ import (
 	"queenmq/compat/testkit/poll"
 )
 
-//tier:gate
 func TestAStoppingBrokerServesUntilItsLoadBalancerHasNoticed(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)
@@ -47,7 +48,6 @@ func TestAStoppingBrokerServesUntilItsLoadBalancerHasNoticed(t *testing.T) {
 	check(t, last.Close(t.Context()), <-closed) // the drain ends when no other broker is left
 }
 
-//tier:gate
 func TestAStoppingBrokerStillForwardsGroupRequests(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)

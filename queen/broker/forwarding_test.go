@@ -1,3 +1,5 @@
+//go:build long
+
 package broker
 
 import (
@@ -23,7 +25,6 @@ import (
 	"queenmq/store"
 )
 
-//tier:gate
 func TestOnlyABrokerWithARegisteredKeyMayForward(t *testing.T) {
 	t.Parallel()
 	b := start(t, testConfig(t))
@@ -86,7 +87,6 @@ func TestABrokerThatExpectsAnotherKeyCausesNoWarning(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestTheClientsOwnBrokerAuthorizesAndCountsAForwardedRequest(t *testing.T) {
 	t.Parallel()
 	const password = "correct horse"

@@ -1,3 +1,5 @@
+//go:build long
+
 package broker
 
 import (
@@ -8,7 +10,6 @@ import (
 	"testing"
 )
 
-//tier:gate
 func TestSavedIDThatAnotherBrokerHasTakenIsReplaced(t *testing.T) {
 	t.Parallel()
 	other := testConfig(t)

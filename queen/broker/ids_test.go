@@ -1,3 +1,5 @@
+//go:build long
+
 package broker
 
 import (
@@ -55,7 +57,6 @@ func (u user) storedIDs(queue string) (ids []string) {
 	return ids
 }
 
-//tier:gate
 func TestTheDedupSourceComesBeforeAnIDThatAProducerHasChosen(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)
@@ -87,7 +88,6 @@ func TestTheDedupSourceComesBeforeAnIDThatAProducerHasChosen(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestTheLastHeaderOfANameIsTheID(t *testing.T) {
 	t.Parallel()
 	u := userOf(t, start(t, testConfig(t)))
@@ -115,7 +115,6 @@ func TestTheLastHeaderOfANameIsTheID(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestTheHeaderShortensTheWindowOfEveryID(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)

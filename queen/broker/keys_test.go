@@ -1,3 +1,5 @@
+//go:build long
+
 package broker
 
 import (
@@ -95,8 +97,6 @@ func (u user) popByKey(queue string) {
 }
 
 // The clients' own partitioners are the judge.
-//
-//tier:gate
 func TestQueensWritersFollowTheHashOfTheKafkaProducers(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)
@@ -144,8 +144,6 @@ func TestPushesFollowAClientWhoseFirstKeyFitsSeveralHashes(t *testing.T) {
 }
 
 // Each writer starts with one key at a time, while several hashes still fit and the brokers' caches differ.
-//
-//tier:gate
 func TestWritersThatRaceForANewTopicWithOrderByKeySplitNoKey(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)
@@ -190,7 +188,6 @@ func (u user) tryProduce(topic, key string) error {
 	return u.kafka.ProduceSync(u.Context(), &kgo.Record{Topic: topic, Key: []byte(key), Value: []byte("1")}).FirstErr()
 }
 
-//tier:gate
 func TestWritersThatDisagreeAreAcceptedAndRecorded(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)
@@ -238,7 +235,6 @@ func TestWritersThatDisagreeAreAcceptedAndRecorded(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestOrderByKeyOverABacklogHoldsOrIsRefused(t *testing.T) {
 	t.Parallel()
 	u, keys := userOf(t, start(t, testConfig(t))), randomKeys(40)
@@ -282,8 +278,6 @@ func TestOrderByKeyOverABacklogHoldsOrIsRefused(t *testing.T) {
 }
 
 // A lock on the outbox row keeps the brokers from publishing it.
-//
-//tier:gate
 func TestKafkaRecordsAndTimersFollowAPushFromSQLOfTheirKey(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)
@@ -317,7 +311,6 @@ func TestKafkaRecordsAndTimersFollowAPushFromSQLOfTheirKey(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestAddingPartitionsWarnsThatKeysMove(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)

@@ -1,3 +1,5 @@
+//go:build long
+
 package broker
 
 import (
@@ -17,7 +19,6 @@ import (
 
 const adminPassword = "correct horse"
 
-//tier:gate
 func TestAnOpenListenerIsReportedUntilASuperuserHasAPassword(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)
@@ -38,7 +39,6 @@ func TestAnOpenListenerIsReportedUntilASuperuserHasAPassword(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestABrokerBehindAProxyNeedsASuperuserWithAPassword(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)
@@ -118,7 +118,6 @@ func (v *browser) open(target string, form url.Values, status int, want string) 
 	return string(body)
 }
 
-//tier:gate
 func TestAPIAndConsoleWorkBehindAProxy(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)

@@ -1,3 +1,5 @@
+//go:build long
+
 package broker
 
 import (
@@ -120,7 +122,6 @@ const (
 	closedAsDistrust = "its CA or the key of its token was withdrawn"
 )
 
-//tier:gate
 func TestWithdrawingAKeyEndsItsSessions(t *testing.T) {
 	t.Parallel()
 	s := startSecured(t, "sasl_ssl", "https")
@@ -148,7 +149,6 @@ func TestWithdrawingAKeyEndsItsSessions(t *testing.T) {
 	s.awaitLog(closedAsDistrust)
 }
 
-//tier:gate
 func TestWithdrawingACAEndsItsConnections(t *testing.T) {
 	t.Parallel()
 	s := startSecured(t, "ssl", "ssl")
@@ -171,7 +171,6 @@ func TestWithdrawingACAEndsItsConnections(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestRefusedCertificatesAreAuditedAndCounted(t *testing.T) {
 	t.Parallel()
 	for _, address := range []func(*Broker) string{(*Broker).KafkaAddr, (*Broker).HTTPAddr} {
@@ -207,7 +206,6 @@ func TestRefusedCertificatesAreAuditedAndCounted(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestAnonymousTLSListenersApplyACLs(t *testing.T) {
 	t.Parallel()
 	s := startSecured(t, "anonymous_ssl", "anonymous_ssl")

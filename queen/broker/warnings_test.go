@@ -1,3 +1,5 @@
+//go:build long
+
 package broker
 
 import (
@@ -20,7 +22,6 @@ func openStore(t *testing.T, cfg Config) (*store.DB, func(sql string)) {
 	}
 }
 
-//tier:gate
 func TestEachPublicationIsLoggedOnce(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)
@@ -41,7 +42,6 @@ func TestEachPublicationIsLoggedOnce(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestAKafkaListenerThatNobodyCanUseIsLogged(t *testing.T) {
 	t.Parallel()
 	b := start(t, testConfig(t))
@@ -54,7 +54,6 @@ func TestAKafkaListenerThatNobodyCanUseIsLogged(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestPasswordsThatAnOlderReleaseLeftWorkingAreLogged(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t)

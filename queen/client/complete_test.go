@@ -1,3 +1,5 @@
+//go:build long
+
 package client_test
 
 import (
@@ -57,7 +59,6 @@ func (a application) withSQL(ctx context.Context, job *client.Job) error {
 	return tx.Commit()
 }
 
-//tier:gate
 func TestRefusalOfCompleteDecidesTheAck(t *testing.T) {
 	t.Parallel()
 	a := newCluster(t).application()
@@ -83,8 +84,6 @@ func TestRefusalOfCompleteDecidesTheAck(t *testing.T) {
 }
 
 // The broker finishes the job, and an extension then finds nothing to renew in its partition.
-//
-//tier:gate
 func TestHandlerGoesOnAfterItsCommit(t *testing.T) {
 	forEachKind(t, func(t *testing.T, c *cluster, kind groupKind) {
 		a := c.application()

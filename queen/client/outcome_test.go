@@ -1,3 +1,5 @@
+//go:build long
+
 package client_test
 
 import (
@@ -13,7 +15,6 @@ import (
 	"queenmq/queen/client"
 )
 
-//tier:gate
 func TestHandlerChoosesTheDelay(t *testing.T) {
 	forEachKind(t, func(t *testing.T, c *cluster, kind groupKind) {
 		c.configure(jobs, `{"retryLimit":1,"retryDelay":3600000}`)
@@ -48,7 +49,6 @@ func TestHandlerChoosesTheDelay(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestJobsBehindADelayedOneWaitWithItInAnOrderedGroup(t *testing.T) {
 	t.Parallel()
 	for _, result := range []error{client.Snooze(time.Hour), errors.New("waits for retryDelay")} {

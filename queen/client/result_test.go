@@ -1,3 +1,5 @@
+//go:build long
+
 package client_test
 
 import (
@@ -129,8 +131,6 @@ func TestCompleteStoresAnEarlierResult(t *testing.T) {
 }
 
 // The worker divides the results among several requests.
-//
-//tier:gate
 func TestManyLargeResultsAreAcknowledged(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)

@@ -1,3 +1,5 @@
+//go:build long
+
 package client_test
 
 import (
@@ -42,7 +44,6 @@ func stuckHandler(t *testing.T) (handler client.Handler, started <-chan string) 
 	}, ids
 }
 
-//tier:gate
 func TestHandlerThatIgnoresItsTimeoutIsAbandonedAndItsResultDiscarded(t *testing.T) {
 	forEachKind(t, func(t *testing.T, c *cluster, kind groupKind) {
 		c.configure(jobs, `{"retryLimit":0}`)
@@ -79,7 +80,6 @@ func TestShutdownEndsAlthoughAHandlerIgnoresItsContext(t *testing.T) {
 	want(t, "[a: the handler did not return within 1ms after its context ended: the worker is shutting down]", c.deadLetters())
 }
 
-//tier:gate
 func TestHandlerThatIgnoresALostLeaseIsAbandoned(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
@@ -95,7 +95,6 @@ func TestHandlerThatIgnoresALostLeaseIsAbandoned(t *testing.T) {
 	w.stop()
 }
 
-//tier:gate
 func TestRunFailsOnceEveryHandlerIsAbandoned(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
@@ -109,7 +108,6 @@ func TestRunFailsOnceEveryHandlerIsAbandoned(t *testing.T) {
 	want(t, "2 2 2", len(started), len(c.deadLetters()), c.pending())
 }
 
-//tier:gate
 func TestBlockedLoggerStopsNeitherJobsNorShutdown(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)

@@ -1,3 +1,5 @@
+//go:build long
+
 package client_test
 
 import (
@@ -11,7 +13,6 @@ import (
 	"queenmq/queen/client"
 )
 
-//tier:gate
 func TestWorkerSaysOnceWhyHandlersAreIdle(t *testing.T) {
 	t.Parallel()
 	const command = "; if the jobs need no order, run: queen queue convert " + jobs + " order=none --group " + group

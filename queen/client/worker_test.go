@@ -1,3 +1,5 @@
+//go:build long
+
 package client_test
 
 import (
@@ -18,7 +20,6 @@ import (
 
 func succeed(context.Context, *client.Job) error { return nil }
 
-//tier:gate
 func TestWorkerUsesAllItsHandlers(t *testing.T) {
 	forEachKind(t, func(t *testing.T, c *cluster, kind groupKind) {
 		const concurrency = 5
@@ -46,7 +47,6 @@ type nilError struct{ text string }
 
 func (e *nilError) Error() string { return e.text }
 
-//tier:gate
 func TestHandlerResultDecidesTheAck(t *testing.T) {
 	forEachKind(t, func(t *testing.T, c *cluster, kind groupKind) {
 		c.configure(jobs, `{"retryLimit":1}`)
@@ -98,8 +98,6 @@ func TestOrderedPartitionStopsAtTheFirstJobThatDoesNotComplete(t *testing.T) {
 }
 
 // A later job must not settle an earlier one: by a cumulative ack, or because it has the same id.
-//
-//tier:gate
 func TestUnorderedJobIsNotCompletedByAnother(t *testing.T) {
 	t.Parallel()
 	for options, ids := range map[string][]string{`{"ackMode":"cumulative"}`: {"a", "b"}, `{"dedupWindowSeconds":0}`: {"a", "a"}} {
@@ -133,7 +131,6 @@ func TestUnorderedJobIsNotCompletedByAnother(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestWorkerMovesToAnotherBrokerAndResendsItsAcks(t *testing.T) {
 	forEachKind(t, func(t *testing.T, c *cluster, kind groupKind) {
 		c.push("a", "b", "c")
@@ -151,7 +148,6 @@ func TestWorkerMovesToAnotherBrokerAndResendsItsAcks(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestWorkerHoldsFewJobsOfALargeBacklog(t *testing.T) {
 	forEachKind(t, func(t *testing.T, c *cluster, kind groupKind) {
 		c.fill(5000, 4)
@@ -179,7 +175,6 @@ func TestWorkerHoldsFewJobsOfALargeBacklog(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestJobsThatWaitBehindASlowOneGoToAnotherWorker(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)

@@ -1,3 +1,5 @@
+//go:build long
+
 package queentest_test
 
 import (
@@ -24,7 +26,6 @@ func must(t *testing.T, err error) {
 	}
 }
 
-//tier:gate
 func TestBrokersAreSeparateAndEndWithTheirTests(t *testing.T) {
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	t.Setenv("TMPDIR", t.TempDir()) // under root, PostgreSQL's user cannot enter it

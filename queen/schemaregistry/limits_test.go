@@ -1,3 +1,5 @@
+//go:build long
+
 package schemaregistry
 
 import (
@@ -26,7 +28,6 @@ func numbered(n int, format string) string {
 	return text.String()
 }
 
-//tier:gate
 func TestSchemasWithTooManyPartsAreRefused(t *testing.T) {
 	t.Parallel()
 	const tokens, definitions = "more than 300000 tokens", "more than 50000 types, fields"

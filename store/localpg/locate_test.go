@@ -1,3 +1,5 @@
+//go:build long
+
 package localpg
 
 import (
@@ -110,7 +112,6 @@ func TestVariableNamesTheBinaries(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestSettingsAreQuoted(t *testing.T) {
 	t.Parallel()
 	s := start(t, Config{

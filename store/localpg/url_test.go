@@ -1,3 +1,5 @@
+//go:build long
+
 package localpg
 
 import (
@@ -6,7 +8,6 @@ import (
 	"testing"
 )
 
-//tier:gate
 func TestURLOfARunningServer(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(openTempDir(t), "q")

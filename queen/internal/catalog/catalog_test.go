@@ -1,3 +1,5 @@
+//go:build long
+
 package catalog
 
 import (
@@ -162,8 +164,6 @@ func TestRefreshReadsOnlyChangedQueues(t *testing.T) {
 }
 
 // Invalidate does not take loading, so it can evict a queue, and its version, while update runs.
-//
-//tier:gate
 func TestEvictionDuringAnUpdateDoesNotCacheTheOlderRow(t *testing.T) {
 	t.Parallel()
 	db, ctx := storetest.Isolated(t), t.Context()

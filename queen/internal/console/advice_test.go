@@ -1,3 +1,5 @@
+//go:build long
+
 package console
 
 import (
@@ -32,7 +34,6 @@ func (s *site) abandon(queue string, groups ...string) {
 	storetest.NewClock(s.t, s.db).Advance(time.Hour)
 }
 
-//tier:gate
 func TestAGroupCanBeDeletedInOneTopic(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))

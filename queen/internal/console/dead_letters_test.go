@@ -1,3 +1,5 @@
+//go:build long
+
 package console
 
 import (
@@ -26,7 +28,6 @@ func TestJobQueueIsCreatedAndReplaysToItsGroup(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestReplayTakesAllPagesAndAPurgeUndoesIt(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))

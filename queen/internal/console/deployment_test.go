@@ -1,3 +1,5 @@
+//go:build long
+
 package console
 
 import (
@@ -37,7 +39,6 @@ func newBalancer(t *testing.T, broker string) *balancer {
 
 func (b *balancer) use(broker string) { b.broker.Store(must(url.Parse(broker))) }
 
-//tier:gate
 func TestAUserContinuesAtAnotherBroker(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -73,7 +74,6 @@ func TestAUserContinuesAtAnotherBroker(t *testing.T) {
 	a.wantStored("t", 2)
 }
 
-//tier:gate
 func TestEveryPageStaysBelowAPathPrefix(t *testing.T) {
 	t.Parallel()
 	const prefix = "/ops/queen"

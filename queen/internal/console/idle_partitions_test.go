@@ -1,3 +1,5 @@
+//go:build long
+
 package console
 
 import (
@@ -15,7 +17,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestPagesSkipDeletedPartitions(t *testing.T) {
 	t.Parallel()
 	const deleted, kept = 70, 60

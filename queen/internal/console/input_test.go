@@ -1,3 +1,5 @@
+//go:build long
+
 package console
 
 import (
@@ -65,7 +67,6 @@ func TestASecondLoginTabStillWorks(t *testing.T) {
 	v.submit(again.form("Log in", "user", "bob", "password", testPassword)).want(200, "bob Log out", "scheduled for later")
 }
 
-//tier:gate
 func TestAnExpiredSessionChangesNothingAndKeepsTheInput(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))

@@ -1,3 +1,5 @@
+//go:build long
+
 package console
 
 import (
@@ -10,7 +12,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestNamesShowTheirInvisibleCharacters(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))

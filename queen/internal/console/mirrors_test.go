@@ -1,3 +1,5 @@
+//go:build long
+
 package console
 
 import (
@@ -39,7 +41,6 @@ func (s *site) mirror(failure string) {
 	}
 }
 
-//tier:gate
 func TestMirrorPagesShowProgressAndOfferNoWrites(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))

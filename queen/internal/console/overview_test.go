@@ -1,3 +1,5 @@
+//go:build long
+
 package console
 
 import (
@@ -13,8 +15,6 @@ import (
 )
 
 // The work is done at one broker, and the pages come from another.
-//
-//tier:gate
 func TestEveryBrokerShowsTheStateOfJobs(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

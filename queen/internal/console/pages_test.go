@@ -1,3 +1,5 @@
+//go:build long
+
 package console
 
 import (
@@ -15,7 +17,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestTopicLifecycle(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))
@@ -73,7 +74,6 @@ func TestTopicLifecycle(t *testing.T) {
 	v.post("/topic/delete", "topic", "t", "confirm", "t").want(200, "Deleted t", "No topics")
 }
 
-//tier:gate
 func TestDeadLettersAndOffsets(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))
@@ -123,7 +123,6 @@ func TestDeadLettersAndOffsets(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestEveryBrokerShowsGroupMembers(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -160,7 +159,6 @@ func TestEveryBrokerShowsGroupMembers(t *testing.T) {
 	v.post("/group/delete", "group", "classic", "confirm", "yes").want(409, "The members are unknown")
 }
 
-//tier:gate
 func TestTenThousandTopicsArePaged(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

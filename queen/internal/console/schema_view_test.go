@@ -1,3 +1,5 @@
+//go:build long
+
 package console
 
 import (
@@ -53,7 +55,6 @@ func TestADifferenceKeepsManyChangesApart(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestLargeSchemasHaveBoundedViews(t *testing.T) {
 	for name, text := range map[string]string{
 		"deep":      strings.Repeat("[", format.JSONDepthMax) + strings.Repeat("0,0,0,1,", format.TokensMax/4) + "1" + strings.Repeat("]", format.JSONDepthMax),

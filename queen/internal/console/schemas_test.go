@@ -1,3 +1,5 @@
+//go:build long
+
 package console
 
 import (
@@ -42,7 +44,6 @@ func withGUID(guid, rest string) []byte {
 	return slices.Concat([]byte{1}, must(uuid.MustParse(guid).MarshalBinary()), []byte(rest))
 }
 
-//tier:gate
 func TestSubjectsAreListedShownAndCompared(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))
@@ -98,7 +99,6 @@ func TestSubjectsAreListedShownAndCompared(t *testing.T) {
 	v.get("/schemas", "q", shared, "versions", 2).want(200, "Schema id many10050", "51–100 of 10,005")
 }
 
-//tier:gate
 func TestSubjectsShowTheirFormatAndAreFoundByID(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))
@@ -123,7 +123,6 @@ func TestSubjectsShowTheirFormatAndAreFoundByID(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestDecodingFollowsTheRegistryAtOnce(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))
@@ -142,7 +141,6 @@ func TestDecodingFollowsTheRegistryAtOnce(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestSchemasNeedTheVisitorsPermission(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))
@@ -167,7 +165,6 @@ func TestSchemasNeedTheVisitorsPermission(t *testing.T) {
 	ann.get("/schemas/id", "schema", hidden.ID).want(403).lacks("other-value")
 }
 
-//tier:gate
 func TestHeadersNameSchemas(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))
@@ -199,7 +196,6 @@ func TestHeadersNameSchemas(t *testing.T) {
 	v.get("/schemas").want(200, "--schema-registry names")
 }
 
-//tier:gate
 func TestFalseSchemaIDsCauseFewLookups(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))
@@ -217,7 +213,6 @@ func TestFalseSchemaIDsCauseFewLookups(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestASearchWaitsOnceForABlockedRegistry(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))
@@ -233,7 +228,6 @@ func TestASearchWaitsOnceForABlockedRegistry(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestOtherPagesNeedNoRegistry(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))

@@ -1,3 +1,5 @@
+//go:build long
+
 package console
 
 import (
@@ -71,7 +73,6 @@ var routePermissions = map[string]string{
 	"POST /topic/purge-messages": "delete:topic",
 }
 
-//tier:gate
 func TestEveryRouteChecksLoginCSRFAndACLs(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))
@@ -143,7 +144,6 @@ func TestEveryRouteChecksLoginCSRFAndACLs(t *testing.T) {
 	monitor.do("GET", "/", "").want(404, "for monitoring only")
 }
 
-//tier:gate
 func TestPagesHideAndEscape(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))
@@ -178,7 +178,6 @@ func TestPagesHideAndEscape(t *testing.T) {
 	viewer.get("/groups").want(200, markup)
 }
 
-//tier:gate
 func TestLoginUsersAndACLs(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, storetest.Isolated(t))

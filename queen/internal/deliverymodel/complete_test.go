@@ -1,3 +1,5 @@
+//go:build long
+
 package deliverymodel_test
 
 import (
@@ -20,7 +22,6 @@ import (
 // attemptsMax leaves connections of the pool to the other steps.
 const attemptsMax = 3
 
-//tier:gate
 func TestCompletionsFollowTheModel(t *testing.T) {
 	t.Parallel()
 	c := openCluster(t, func(*queen.Config) {}, func(*queen.Config) {})

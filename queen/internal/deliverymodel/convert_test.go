@@ -1,3 +1,5 @@
+//go:build long
+
 package deliverymodel_test
 
 import (
@@ -10,7 +12,6 @@ import (
 	"queenmq/queen/queentype"
 )
 
-//tier:gate
 func TestConversionsFollowTheModel(t *testing.T) {
 	t.Parallel()
 	c := openCluster(t, func(*queen.Config) {}, func(*queen.Config) {})

@@ -1,3 +1,5 @@
+//go:build long
+
 package deliverymodel_test
 
 import (
@@ -9,8 +11,6 @@ import (
 )
 
 // The second broker forwards its pushes, pops, acks and transactions, and does everything else itself.
-//
-//tier:gate
 func TestForwardedRequestsFollowTheModel(t *testing.T) {
 	t.Parallel()
 	c := openCluster(t, enginetest.Forwarding, enginetest.Forwarding)

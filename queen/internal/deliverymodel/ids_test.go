@@ -1,3 +1,5 @@
+//go:build long
+
 package deliverymodel_test
 
 import (
@@ -21,7 +23,6 @@ const (
 
 var recurringIDs = []string{"x", "y", "z"}
 
-//tier:gate
 func TestIDsFollowTheModel(t *testing.T) {
 	t.Parallel()
 	for name, run := range map[string]func(*sequence){"jobs": runJobs, "topic": runTopic} {

@@ -1,3 +1,5 @@
+//go:build long
+
 package deliverymodel_test
 
 import (
@@ -15,8 +17,6 @@ import (
 )
 
 // Each sequence is one of those that the other tests run, with the job commands mixed in.
-//
-//tier:gate
 func TestJobCommandsFollowTheModel(t *testing.T) {
 	t.Parallel()
 	c := openCluster(t, func(*queen.Config) {}, func(*queen.Config) {})

@@ -1,3 +1,5 @@
+//go:build long
+
 package deliverymodel_test
 
 import (
@@ -11,7 +13,6 @@ import (
 	"queenmq/queen/queentype"
 )
 
-//tier:gate
 func TestKeysAndHoldsFollowTheModel(t *testing.T) {
 	t.Parallel()
 	for name, kinds := range map[string][]kind{"unordered": {unordered}, "share": {share, share, share, unordered}, "ordered": {ordered, ordered, ordered, unordered}} {

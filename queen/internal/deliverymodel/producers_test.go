@@ -1,3 +1,5 @@
+//go:build long
+
 package deliverymodel_test
 
 import (

@@ -1,3 +1,5 @@
+//go:build long
+
 package deliverymodel_test
 
 import (
@@ -36,7 +38,6 @@ func TestBrokersFollowTheModel(t *testing.T) {
 	followTheModel(t, map[string][]kind{"mixed": {ordered, ordered, unordered, share}})
 }
 
-//tier:gate
 func TestBrokersFollowTheModelInEachVariant(t *testing.T) {
 	followTheModel(t, map[string][]kind{
 		"ordered": {ordered}, "unordered": {unordered}, "share": {share, share, share, unordered},

@@ -1,3 +1,5 @@
+//go:build long
+
 package deliverymodel_test
 
 import (
@@ -13,7 +15,6 @@ import (
 
 const offsetReset = "share.auto.offset.reset"
 
-//tier:gate
 func TestWorkersFollowTheModel(t *testing.T) {
 	t.Parallel()
 	c := openCluster(t, func(*queen.Config) {}, func(*queen.Config) {})

@@ -1,3 +1,5 @@
+//go:build long
+
 package health
 
 import (
@@ -166,7 +168,6 @@ func (s *simulation) violation(i int) string {
 	return ""
 }
 
-//tier:gate
 func TestNoClientStaysAtABrokerThatCannotCommitWhileAnotherCan(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(60) {

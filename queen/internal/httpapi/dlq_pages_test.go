@@ -1,3 +1,5 @@
+//go:build long
+
 package httpapi
 
 import (
@@ -58,7 +60,6 @@ func (s *secured) wantReplay(authorization, request, want string) string {
 	return got.Next
 }
 
-//tier:gate
 func TestReplaySaysHowManyRemain(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t)
@@ -72,7 +73,6 @@ func TestReplaySaysHowManyRemain(t *testing.T) {
 	s.wantReplay(ann, `POST dlq/replay {"queue":"q","limit":140}`, "140 0 0 false")
 }
 
-//tier:gate
 func TestReplayCursorVisitsEachLetterOnce(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t)

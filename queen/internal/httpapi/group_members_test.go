@@ -1,3 +1,5 @@
+//go:build long
+
 package httpapi
 
 import (
@@ -5,7 +7,6 @@ import (
 	"testing"
 )
 
-//tier:gate
 func TestMembersAreUnavailableWithoutACoordinator(t *testing.T) {
 	t.Parallel()
 	s, e := newTestServer(t, Config{})

@@ -1,8 +1,9 @@
+//go:build long
+
 package httpapi
 
 import "testing"
 
-//tier:gate
 func TestStoredNamesRefuseUnpairedSurrogates(t *testing.T) {
 	t.Parallel()
 	s, _ := newTestServer(t, Config{})

@@ -1,3 +1,5 @@
+//go:build long
+
 package httpapi
 
 import (
@@ -6,7 +8,6 @@ import (
 	"queenmq/queen/access"
 )
 
-//tier:gate
 func TestAConsumerMayCancelAndRetryItsJobs(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t)

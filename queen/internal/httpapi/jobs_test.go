@@ -1,3 +1,5 @@
+//go:build long
+
 package httpapi
 
 import (
@@ -7,7 +9,6 @@ import (
 	"testing"
 )
 
-//tier:gate
 func TestJobQueueOverHTTP(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t)

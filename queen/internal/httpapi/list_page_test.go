@@ -1,3 +1,5 @@
+//go:build long
+
 package httpapi
 
 import (
@@ -22,8 +24,6 @@ func (e *countingEngine) Partitions(ctx context.Context, queue string, from, lim
 }
 
 // List responses are capped at listMax, whether or not the request sets a limit.
-//
-//tier:gate
 func TestListsAreBounded(t *testing.T) {
 	t.Parallel()
 	s, e := newTestServer(t, Config{})
@@ -68,8 +68,6 @@ func TestListsAreBounded(t *testing.T) {
 }
 
 // A page lists partitions only for the queues it covers. For other queues, the count is enough.
-//
-//tier:gate
 func TestAPageOfPartitionsAsksForItsQueuesAlone(t *testing.T) {
 	t.Parallel()
 	e := &countingEngine{localEngine: openEngine(t)}

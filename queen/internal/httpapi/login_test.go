@@ -1,3 +1,5 @@
+//go:build long
+
 package httpapi
 
 import (
@@ -36,7 +38,6 @@ func TestAuthorizationIsIgnoredUntilAUserExists(t *testing.T) {
 	s.send("", "GET /status", 403)
 }
 
-//tier:gate
 func TestListenersIdentifyClients(t *testing.T) {
 	t.Parallel()
 	s, ca := newSecured(t), accesstest.NewCA(t)
@@ -103,7 +104,6 @@ func (e *hookedEngine) Fetch(ctx context.Context, r queentype.FetchRequest) ([]q
 	return e.localEngine.Fetch(e.before(ctx), r)
 }
 
-//tier:gate
 func TestRevocationEndsWaitingRequests(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t)

@@ -1,3 +1,5 @@
+//go:build long
+
 package httpapi
 
 import (
@@ -28,7 +30,6 @@ func (s *secured) ackCodes(authorization, queue string, status int, acks ...stri
 	return fmt.Sprint(append(got.Acknowledgments, got.Items...))
 }
 
-//tier:gate
 func TestAPopsAcksNeedTheirOwnPermissions(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t)

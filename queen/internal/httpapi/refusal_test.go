@@ -1,3 +1,5 @@
+//go:build long
+
 package httpapi
 
 import (
@@ -28,7 +30,6 @@ func (s *secured) wantRefused(authorization, request string, status int) (respon
 	return response
 }
 
-//tier:gate
 func TestARefusalChangesNothing(t *testing.T) {
 	t.Parallel()
 	s, ctx := newSecured(t), t.Context()

@@ -1,3 +1,5 @@
+//go:build long
+
 package httpapi
 
 import (
@@ -13,7 +15,6 @@ import (
 	"queenmq/queen/queentype"
 )
 
-//tier:gate
 func TestPopHandsOnWhatWasAsked(t *testing.T) {
 	t.Parallel()
 	s, e := newTestServer(t, Config{PopBatchDefault: 7, PopBytesMax: 1000})

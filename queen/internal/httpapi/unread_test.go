@@ -1,3 +1,5 @@
+//go:build long
+
 package httpapi
 
 import (
@@ -42,8 +44,6 @@ func (p *pipes) Addr() net.Addr { return &net.UnixAddr{Name: "pipe"} }
 
 // A client that does not read its response holds the response memory for only a few seconds while
 // other requests are waiting for it.
-//
-//tier:gate
 func TestAnAnswerNobodyReadsIsCut(t *testing.T) {
 	t.Parallel()
 	const size = 200 << 10

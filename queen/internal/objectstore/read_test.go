@@ -1,3 +1,5 @@
+//go:build long
+
 package objectstore
 
 import (
@@ -69,7 +71,6 @@ func pollUntilLoaded(t *testing.T, s *Service, rows []store.SegmentRow) {
 	poll.Within(30*time.Second).NoError(t, "a healthy object is read", func() error { return tryLoad(t.Context(), s, rows) })
 }
 
-//tier:gate
 func TestHungReadsStarveNoOtherPartition(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ partitions, objects, size int }{

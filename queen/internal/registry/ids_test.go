@@ -1,3 +1,5 @@
+//go:build long
+
 package registry
 
 import (
@@ -12,8 +14,6 @@ import (
 )
 
 // The first backup has an empty registry. Each backup is restored twice, with no broker that could remember anything.
-//
-//tier:gate
 func TestNoRestoreReusesAnID(t *testing.T) {
 	t.Parallel()
 	server := storetest.NewServer(t)
@@ -46,8 +46,6 @@ func TestNoRestoreReusesAnID(t *testing.T) {
 }
 
 // Confluent's registry counts from 1, and Confluent Cloud from 100,001.
-//
-//tier:gate
 func TestANewRegistryAvoidsTheIDsOfOthers(t *testing.T) {
 	t.Parallel()
 	if id := register(t, open(t, storetest.New(t)), fixed("first", 1)).ID; id < 100_000_000 {
@@ -82,7 +80,6 @@ func TestIDsStayBehindTheClockAndWrap(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestNoIDIsGivenOutBeforeTheStandbyHasIt(t *testing.T) {
 	t.Parallel()
 	primary := storetest.NewServer(t, "synchronous_standby_names='standby'")

@@ -1,3 +1,5 @@
+//go:build long
+
 package registry
 
 import (
@@ -77,8 +79,6 @@ func TestConcurrentRegistrationsHaveOneWinner(t *testing.T) {
 }
 
 // Another broker makes a change after each call of a registration in turn.
-//
-//tier:gate
 func TestARegistrationSeesChangesUpToItsCommit(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()

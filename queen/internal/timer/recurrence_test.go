@@ -1,3 +1,5 @@
+//go:build long
+
 package timer
 
 import (
@@ -59,8 +61,6 @@ func TestCronTimes(t *testing.T) {
 }
 
 // The reference watches a wall clock, and fires when that first reaches or passes a matching time.
-//
-//tier:gate
 func TestCronAgreesWithAWallClock(t *testing.T) {
 	const step = 15 * time.Minute
 	for expression, matches := range map[string]func(hour, minute int) bool{

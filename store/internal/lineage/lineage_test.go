@@ -1,3 +1,5 @@
+//go:build long
+
 package lineage
 
 import (
@@ -158,8 +160,6 @@ func TestWhoHoldsTheStore(t *testing.T) {
 // The source and its copies restart, pause and are copied at random. Their reads, commits and
 // writes interleave, and some writes fail. The source never pauses for half the delay, so no copy
 // may hold the store for the whole delay, which it would need to close and delete an object.
-//
-//tier:gate
 func TestCopyNeverOutlastsARunningSource(t *testing.T) {
 	t.Parallel()
 	type process struct {

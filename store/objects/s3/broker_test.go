@@ -1,4 +1,4 @@
-//go:build external
+//go:build release
 
 package s3
 

@@ -1,3 +1,5 @@
+//go:build long
+
 package s3
 
 import (
@@ -37,7 +39,6 @@ func TestPlainNotFoundIsAnOutage(t *testing.T) {
 	wg.Wait()
 }
 
-//tier:gate
 func TestSlowDownloadIsNotRepeated(t *testing.T) {
 	t.Parallel()
 	const size, timeout = 50, 5 * time.Second

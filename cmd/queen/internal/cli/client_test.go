@@ -1,3 +1,5 @@
+//go:build long
+
 package cli
 
 import (
@@ -24,7 +26,6 @@ func stubServer(t *testing.T, status int, body string) string {
 	return s.URL
 }
 
-//tier:gate
 func TestClientErrorsHaveAFixAndAnExitCode(t *testing.T) {
 	t.Parallel()
 	f := func(url string, wantCode int, want ...string) {
@@ -54,7 +55,6 @@ func TestClientErrorsHaveAFixAndAnExitCode(t *testing.T) {
 	f(stubServer(t, 400, `{"error":"bad \u001b[2J\u009b name","code":"invalid_name","requestId":"r"}`), command.ExitFailed, `bad \x1b[2J\u009b name`)
 }
 
-//tier:gate
 func TestClientUsageErrorsNameTheCause(t *testing.T) {
 	t.Parallel()
 	f := func(want string, args ...string) {
@@ -94,8 +94,6 @@ func TestClientUsageErrorsNameTheCause(t *testing.T) {
 }
 
 // Both an oversized line and an interrupt must report which lines were not pushed.
-//
-//tier:gate
 func TestPushFromStdinReportsUnsentLines(t *testing.T) {
 	t.Parallel()
 	url := stubServer(t, 201, `[{"index":0,"status":"queued","offset":0}]`)

@@ -1,3 +1,5 @@
+//go:build long
+
 package cli
 
 import (
@@ -43,7 +45,6 @@ func behindLoginProxy(t *testing.T, broker string) []string {
 	return []string{"--url", proxy.URL + "/queen", "--ca", ca}
 }
 
-//tier:gate
 func TestConsumeDecodesWithTheBuiltInRegistry(t *testing.T) {
 	broker := queentest.Start(t, queentest.Topic("t", 1)).HTTPURL()
 	c, _ := client.New(client.Config{URL: broker})

@@ -1,3 +1,5 @@
+//go:build long
+
 package csvfile
 
 import (
@@ -146,7 +148,6 @@ func TestDamagedFilesAreRefused(t *testing.T) {
 	expectError(t, "a,b\n1,\""+strings.Repeat("x\n", rowBytesMax/2), Options{}, 2, "not closed within")
 }
 
-//tier:gate
 func TestRowsThatGrowTooLargeAsJSONAreRefused(t *testing.T) {
 	t.Parallel()
 	control := strings.Repeat("\x01", 11<<20)

@@ -1,3 +1,5 @@
+//go:build long
+
 package doctor
 
 import (
@@ -9,7 +11,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestBothRemediesMendTheApplicationsDump(t *testing.T) {
 	t.Parallel()
 	s := storetest.NewServer(t, "fsync=off")

@@ -1,3 +1,5 @@
+//go:build long
+
 package doctor
 
 import (
@@ -7,7 +9,6 @@ import (
 	"queenmq/store"
 )
 
-//tier:gate
 func TestIdleGroupCheckNamesTheGroupAndTheFix(t *testing.T) {
 	t.Parallel()
 	after := diagnoseAfter(t)

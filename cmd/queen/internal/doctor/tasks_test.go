@@ -1,3 +1,5 @@
+//go:build long
+
 package doctor
 
 import (
@@ -49,7 +51,6 @@ func untilFailing(t *testing.T, db *store.DB, sql string, names ...string) *fact
 	return f
 }
 
-//tier:gate
 func TestFailingTasksShowUntilTheyRecover(t *testing.T) {
 	t.Parallel()
 	const failures, lastSuccess = "queen_task_failures_total", "queen_task_last_success_timestamp_seconds"
@@ -95,7 +96,6 @@ func TestFailingTasksShowUntilTheyRecover(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestTaskReportsEndWithTheirBroker(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

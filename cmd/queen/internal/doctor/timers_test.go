@@ -1,3 +1,5 @@
+//go:build long
+
 package doctor
 
 import (
@@ -8,7 +10,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestTimerCheckFindsOverdueAndFailingTimers(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

@@ -1,8 +1,9 @@
+//go:build long
+
 package doctor
 
 import "testing"
 
-//tier:gate
 func TestWorkerCheckNamesTheOption(t *testing.T) {
 	t.Parallel()
 	after := diagnoseAfter(t)

@@ -1,3 +1,5 @@
+//go:build long
+
 package jobexec
 
 import (
@@ -85,7 +87,6 @@ func (r *slowReader) Write(b []byte) (int, error) {
 	return r.got.Write(b)
 }
 
-//tier:gate
 func TestASlowReaderGetsAllOutputOfAFinishedProgram(t *testing.T) {
 	t.Parallel()
 	var out slowReader

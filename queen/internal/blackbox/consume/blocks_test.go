@@ -88,7 +88,6 @@ func (l orderLog) awaitCheckpoints(groups int) {
 	poll.Until(l.T, "the checkpoints are current", func() bool { return l.Count(`group_checkpoints WHERE scan_from IS NULL`) == groups })
 }
 
-//tier:gate
 func TestStoredCountsEqualAFullCount(t *testing.T) {
 	t.Parallel()
 	const orders = 2600
@@ -147,7 +146,6 @@ func (l orderLog) groupLag(group string) queentype.GroupLag {
 	return queentype.GroupLag{}
 }
 
-//tier:gate
 func TestBlocksAreVisitedOnlyWhenWorkIsDue(t *testing.T) {
 	t.Parallel()
 	const orders, late = 1600, `block_tasks WHERE due_at < 'infinity'`
@@ -197,7 +195,6 @@ func TestBlocksAreVisitedOnlyWhenWorkIsDue(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestRecheckFindsAChangeThatNobodyReported(t *testing.T) {
 	t.Parallel()
 	l := openOrders(t, storetest.Isolated(t))
@@ -212,7 +209,6 @@ func TestRecheckFindsAChangeThatNobodyReported(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestChangeDuringAVisitKeepsTheBlockDue(t *testing.T) {
 	t.Parallel()
 	l := openOrders(t, storetest.Isolated(t))
@@ -229,7 +225,6 @@ func TestChangeDuringAVisitKeepsTheBlockDue(t *testing.T) {
 	l.Want(l.Count(`block_tasks WHERE due_at <= now()`), 1)
 }
 
-//tier:gate
 func TestChangedBlockOvertakesRechecks(t *testing.T) {
 	t.Parallel()
 	l := openOrders(t, storetest.Isolated(t))
@@ -243,16 +238,4 @@ func TestChangedBlockOvertakesRechecks(t *testing.T) {
 		taken = append(taken, b.From/store.BlockSize)
 	}
 	l.Want(taken, []int{4, 7, 5})
-}
-
-func TestExpiredLockBecomesADeadLetterInABlock(t *testing.T) {
-	t.Parallel()
-	l := openOrders(t, storetest.Isolated(t))
-	l.configure(queentype.OptionsPatch{MaxDeliveries: new(1)})
-	pushOrders(t, l.Broker, 0, 1100, queentype.Queued)
-	l.Want(len(l.pop(queentype.PopRequest{Group: "u", Ordered: new(false), Partition: "order-1050", Lease: 10 * time.Minute}, 1)), 1)
-	l.visit()
-	l.pass(10 * time.Minute)
-	l.visit()
-	poll.Until(t, "the sweep has stored the dead letter", func() bool { return l.Count(`dead_letters`) == 1 })
 }

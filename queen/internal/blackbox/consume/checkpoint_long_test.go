@@ -11,8 +11,6 @@ import (
 )
 
 // Consumers that pop by partition name may leave the oldest partitions unfinished for good.
-//
-//tier:gate
 func TestCheckpointDropsFinishedPartitionsBehindUnfinishedOnes(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

@@ -1,3 +1,5 @@
+//go:build long
+
 package consume_test
 
 import (
@@ -77,8 +79,6 @@ func TestListedQueuesHaveTheirOwnGroupsAndLimits(t *testing.T) {
 }
 
 // The pop never waits, because its last queue always has messages. It must still learn of the other broker's writes.
-//
-//tier:gate
 func TestBacklogDoesNotHideAnEarlierQueue(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -126,8 +126,6 @@ func TestEmptyListedQueuesCostNoQueries(t *testing.T) {
 }
 
 // Each write wakes one waiting pop, which may then take the message of another queue.
-//
-//tier:gate
 func TestWaitingListsTakeEveryMessageOnce(t *testing.T) {
 	t.Parallel()
 	const workers = 24

@@ -49,7 +49,6 @@ func drainOrders(t *testing.T, e *enginetest.Broker, ordered bool) map[string]in
 	}
 }
 
-//tier:gate
 func TestEachOrderGetsItsOwnPartition(t *testing.T) {
 	t.Parallel()
 	const orders = 1100 // more than a broker lists
@@ -130,8 +129,6 @@ func TestEachOrderGetsItsOwnPartition(t *testing.T) {
 }
 
 // A deleted queue's name gets a new queue, although the broker still has the large one in memory.
-//
-//tier:gate
 func TestPushCreatesADeletedLargeQueueAgain(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -147,7 +144,6 @@ func TestPushCreatesADeletedLargeQueueAgain(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestLargeQueueKeepsItsStateLevel(t *testing.T) {
 	t.Parallel()
 	const orders = 2500
@@ -184,7 +180,6 @@ func TestLargeQueueKeepsItsStateLevel(t *testing.T) {
 	l.Want([]int64{pending("g"), pending("named"), pending("unknown")}, []int{5, orders + 4, orders + 5})
 }
 
-//tier:gate
 func TestConcurrentPushesShareTheCreationOfPartitions(t *testing.T) {
 	t.Parallel()
 	const orders = 40

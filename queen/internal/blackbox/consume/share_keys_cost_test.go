@@ -1,3 +1,5 @@
+//go:build release
+
 package consume_test
 
 import (

@@ -58,7 +58,6 @@ func (f fixture) await(from string) {
 	poll.Until(f.T, "a row in "+from, func() bool { return f.Count(from) > 0 })
 }
 
-//tier:gate
 func TestPhysicalCopyCannotHarmItsSource(t *testing.T) {
 	t.Parallel()
 	source := openCluster(t)
@@ -105,7 +104,6 @@ func TestPhysicalCopyCannotHarmItsSource(t *testing.T) {
 // push may or may not write an object.
 func (f fixture) newEpoch() { f.Exec(`UPDATE cluster SET epoch = epoch + 1`) }
 
-//tier:gate
 func TestDeletionResumesInANewEpoch(t *testing.T) {
 	t.Parallel()
 	for _, lostCommits := range []bool{false, true} {
@@ -128,8 +126,6 @@ func TestDeletionResumesInANewEpoch(t *testing.T) {
 }
 
 // A release without lineage records shows that it runs only by writing objects.
-//
-//tier:gate
 func TestUpgradeLooksForARunningSource(t *testing.T) {
 	t.Parallel()
 	for unknown, kept := range map[string]int{"01000000-0000-7000-8000-000000000000": 1, "0f000000-0000-7000-8000-000000000000": 2} {
@@ -154,7 +150,6 @@ type fullStore struct{ objects.Store }
 
 func (fullStore) Put(context.Context, string, ...[]byte) error { return syscall.ENOSPC }
 
-//tier:gate
 func TestFullStoreCanBeEmptied(t *testing.T) {
 	t.Parallel()
 	f := openTiered(t, false)
@@ -165,7 +160,6 @@ func TestFullStoreCanBeEmptied(t *testing.T) {
 	f.Want(f.files(), "[]")
 }
 
-//tier:gate
 func TestLaggingStandbyKeepsItsObjects(t *testing.T) {
 	t.Parallel()
 	primary := openCluster(t)
@@ -208,7 +202,6 @@ func TestLaggingStandbyKeepsItsObjects(t *testing.T) {
 	primary.Want(len(primary.files()), 1)
 }
 
-//tier:gate
 func TestMoveByLogicalReplication(t *testing.T) {
 	t.Parallel()
 	source := openCluster(t, "wal_level=logical", "wal_retrieve_retry_interval=10ms", "max_replication_slots=30", "max_sync_workers_per_subscription=6",
@@ -245,8 +238,6 @@ func TestMoveByLogicalReplication(t *testing.T) {
 }
 
 // A clone counts as the store's owner, like a promoted standby. The lineage decides whether it may delete.
-//
-//tier:gate
 func TestCloneTakesTheStoreOverOnlyWhenItsSourceHasStopped(t *testing.T) {
 	t.Parallel()
 	source := openCluster(t, "wal_level=logical")

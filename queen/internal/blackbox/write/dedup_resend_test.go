@@ -1,3 +1,5 @@
+//go:build release
+
 package write_test
 
 import (
@@ -120,7 +122,6 @@ func idSender(t testing.TB, e *enginetest.Broker, topic string, kafka bool, ids 
 	}
 }
 
-//tier:gate
 func TestEachKindOfLargeResendFindsItsOriginals(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -17,7 +19,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestQueueScopeStoresAnIDOnceOnEveryPath(t *testing.T) {
 	eachCache(t, func(t *testing.T, e *enginetest.Broker) {
 		q := newTopic(t, e.StartTasks("outbox", "timers"), headerIDs, queueWide)
@@ -103,7 +104,6 @@ func TestQueueScopeKeepsTheLimitsOfTheWindow(t *testing.T) {
 	q.wantPush("duplicate 1@2", "0/b")
 }
 
-//tier:gate
 func TestIndexedIDsExpire(t *testing.T) {
 	t.Parallel()
 	e := openTopic(t)
@@ -125,7 +125,6 @@ func TestIndexedIDsExpire(t *testing.T) {
 	short.wantPush("duplicate 1@0", "0/fresh")
 }
 
-//tier:gate
 func TestConcurrentWritersStoreEachIDOnceWithoutADeadlock(t *testing.T) {
 	t.Parallel()
 	const ids, writers = 600, 6

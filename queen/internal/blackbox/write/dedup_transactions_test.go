@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -32,7 +34,6 @@ func (q topic) stored() string {
 	return strings.Join(strings.Fields(strings.NewReplacer("[", "", "]", "").Replace(q.committed())), " ")
 }
 
-//tier:gate
 func TestIDCountsOnceItsTransactionCommits(t *testing.T) {
 	eachScope(t, func(q topic, other int32, v2 bool) {
 		t := q.t
@@ -48,7 +49,6 @@ func TestIDCountsOnceItsTransactionCommits(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestAbortReleasesItsIDs(t *testing.T) {
 	eachScope(t, func(q topic, other int32, v2 bool) {
 		t := q.t
@@ -84,7 +84,6 @@ func TestFencingReleasesTheIDsOfTheOldProducer(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestFirstBatchOfOnlyDuplicatesExposesNoLaterRecord(t *testing.T) {
 	eachScope(t, func(q topic, _ int32, v2 bool) {
 		q.wantPush("new 0@0", "0/x")
@@ -98,7 +97,6 @@ func TestFirstBatchOfOnlyDuplicatesExposesNoLaterRecord(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestYoungerTransactionLosesADeadlock(t *testing.T) {
 	eachScope(t, func(q topic, other int32, v2 bool) {
 		old, middle, young := q.producer("old", v2), q.producer("middle", v2), q.producer("young", v2)
@@ -118,7 +116,6 @@ func TestYoungerTransactionLosesADeadlock(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestLoserOfADeadlockCanLearnOfItAtItsCommit(t *testing.T) {
 	eachScope(t, func(q topic, other int32, v2 bool) {
 		bystander := q.producer("bystander", v2).sendIDs(nil, 1, "z")
@@ -217,7 +214,6 @@ func TestEveryBrokerKnowsTheLoserOfADeadlock(t *testing.T) {
 	old.sendIDs(nil, 0, "y").end(commit)
 }
 
-//tier:gate
 func TestHeldIDKeepsTheOrderOfNativeWrites(t *testing.T) {
 	t.Parallel()
 	// With the small segments, each message of the push has one of its own.
@@ -237,7 +233,6 @@ func TestHeldIDKeepsTheOrderOfNativeWrites(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestSQLAndTimersWaitForATransaction(t *testing.T) {
 	t.Parallel()
 	e := openTopic(t)

@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -42,7 +44,6 @@ func (q topic) wantStatus(want queentype.PushStatus, place string) {
 	}
 }
 
-//tier:gate
 func TestIDCountsUntilEveryGroupHasFinishedIt(t *testing.T) {
 	eachKind(t, func(q topic, other string) {
 		t := q.t
@@ -69,7 +70,6 @@ func TestIDCountsUntilEveryGroupHasFinishedIt(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestRecurringJobPushesItsOwnIDWithItsAck(t *testing.T) {
 	eachKind(t, func(q topic, _ string) {
 		t := q.t
@@ -104,7 +104,6 @@ func TestUntilCompletedOnEveryPath(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestIDOfAJobThatNoGroupWillGetIsFree(t *testing.T) {
 	eachKind(t, func(q topic, other string) {
 		t := q.t

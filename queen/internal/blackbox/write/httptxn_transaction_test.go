@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -369,8 +371,6 @@ func TestTransactionOfManyBrokersTakesEffectOnce(t *testing.T) {
 
 // Concurrent transactions and pushes to the same partitions leave no gap in the dedup
 // cache.
-//
-//tier:gate
 func TestTransactionsAndPushesLeaveNoGap(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))
@@ -445,8 +445,6 @@ func TestTransactionRollbackReasons(t *testing.T) {
 
 // The SQL call commits but its response is lost. The engine's retry returns the original
 // result.
-//
-//tier:gate
 func TestLostResponsesTakeEffectOnce(t *testing.T) {
 	t.Parallel()
 	l, db := enginetest.OpenThroughProxy(t)

@@ -1,3 +1,5 @@
+//go:build release
+
 package write_test
 
 import (
@@ -14,7 +16,6 @@ var lookupStatements = []string{
 	"job_group", "job_states", "job_positions", "job_outcome", "jobs_started", "jobs_unindexed", "jobs_waiting", "result_at", "results_of_id", "timer_by_id", "id_rejected",
 }
 
-//tier:gate
 func TestLookingUpAJobReadsNoOtherJobOrTimer(t *testing.T) {
 	t.Parallel()
 	const others = 500

@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -57,7 +59,6 @@ func TestDeleteRecordsKeepsAbortedRecordsHidden(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestCompactionRespectsTransactions(t *testing.T) {
 	t.Parallel()
 	q := newTopic(t, openTopic(t), func(o *queentype.QueueOptions) {

@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -15,7 +17,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestOnlyCommittedRecordsAreVisible(t *testing.T) {
 	t.Parallel()
 	e := openTopic(t)
@@ -40,7 +41,6 @@ func TestOnlyCommittedRecordsAreVisible(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestEveryWriteKeepsTheLastStableOffset(t *testing.T) {
 	t.Parallel()
 	q := newTopic(t, openTopic(t))
@@ -74,7 +74,6 @@ func TestEveryWriteKeepsTheLastStableOffset(t *testing.T) {
 	equal(t, "pop after a seek to the end", q.pop("late"), "[open after 1 2 3]")
 }
 
-//tier:gate
 func TestCommittedReadsUseTheCacheUntilAnAbort(t *testing.T) {
 	t.Parallel()
 	q := newTopic(t, openTopic(t))

@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -18,7 +20,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestTakeoverFencesTheOldProducer(t *testing.T) {
 	t.Parallel()
 	e := openTopic(t)
@@ -54,7 +55,6 @@ func TestEpochOverflowAllocatesANewProducerID(t *testing.T) {
 	q.wantVisible("[b]")
 }
 
-//tier:gate
 func TestInvalidRequestsAreRefused(t *testing.T) {
 	t.Parallel()
 	e := openTopic(t)
@@ -100,7 +100,6 @@ func TestInvalidRequestsAreRefused(t *testing.T) {
 	wantErr(t, q.append(p.item(0, "x")), queentype.ErrOutOfOrderSequence)
 }
 
-//tier:gate
 func TestOffsetsFollowTheirTransaction(t *testing.T) {
 	t.Parallel()
 	e := openTopic(t)
@@ -144,7 +143,6 @@ func TestOffsetsFollowTheirTransaction(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestTimeoutsAndForcedAborts(t *testing.T) {
 	t.Parallel()
 	registry := prometheus.NewRegistry()
@@ -178,7 +176,6 @@ func TestTimeoutsAndForcedAborts(t *testing.T) {
 	q.wantVisible("[d]")
 }
 
-//tier:gate
 func TestUnusedIDsExpire(t *testing.T) {
 	t.Parallel()
 	q := newTopic(t, openTopic(t, func(c *queen.Config) { c.TxnIDExpiry = time.Millisecond }))
@@ -192,7 +189,6 @@ func TestUnusedIDsExpire(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestOutdatedBrokersCanNeitherReadTransactionsNorWrite(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

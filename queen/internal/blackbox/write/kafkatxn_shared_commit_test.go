@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -13,8 +15,6 @@ import (
 )
 
 // Every third transaction aborts, and the producer of the other topic fails in each of its commits.
-//
-//tier:gate
 func TestConcurrentTransactionsShareCommitsButNotFailures(t *testing.T) {
 	t.Parallel()
 	const producers, transactions = 8, 15
@@ -61,7 +61,6 @@ func TestConcurrentTransactionsShareCommitsButNotFailures(t *testing.T) {
 	equal(t, "some markers share a commit", enginetest.Query[bool](t, q.e.DB, shared, q.partition(0).ID), "true")
 }
 
-//tier:gate
 func TestABlockedEndDoesNotHoldUpOthers(t *testing.T) {
 	t.Parallel()
 	q := newTopic(t, openTopic(t))
@@ -85,7 +84,6 @@ func TestARequestAddsItsPartitionsWithOneCall(t *testing.T) {
 	equal(t, "partitions of each call", enginetest.Query[[]int](t, q.e.DB, `SELECT array_agg(partitions) FROM additions`), "[2 2 2 2 2]")
 }
 
-//tier:gate
 func TestAnAdditionWaitsForItsOwnTransactionOnly(t *testing.T) {
 	t.Parallel()
 	q := newTopic(t, openTopic(t))

@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -18,8 +20,6 @@ import (
 // TestKeysAndValuesAgreeWithAMap runs random calls, on real PostgreSQL, against
 // a map: conditions, versions, counters, expiry, several operations on one key in a
 // call, and calls that roll back because something required did not apply.
-//
-//tier:gate
 func TestKeysAndValuesAgreeWithAMap(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -105,8 +105,6 @@ func TestKeysAndValuesAgreeWithAMap(t *testing.T) {
 
 // Among concurrent callers on two brokers, exactly one putIfAbsent wins, in any key order,
 // and counters lose no increment.
-//
-//tier:gate
 func TestOneOfManyWinsAKey(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -150,8 +148,6 @@ func TestOneOfManyWinsAKey(t *testing.T) {
 }
 
 // The purge runs in limited steps that resume from each other, and keeps live keys.
-//
-//tier:gate
 func TestPurgeDeletesExpiredKeys(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -42,7 +44,6 @@ func TestDuplicatesAtTheEndAreNoLag(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestMarkersAtTheEndAreNoLag(t *testing.T) {
 	t.Parallel()
 	q := newTopic(t, openTopic(t), headerIDs)

@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -24,7 +26,6 @@ func (m mirrored) copied(offset int64, age time.Duration, id string, headers ...
 	})
 }
 
-//tier:gate
 func TestMirroredRecordsEnterTheWindow(t *testing.T) {
 	t.Parallel()
 	for _, wide := range []bool{false, true} {
@@ -59,7 +60,6 @@ func TestMirroredRecordsEnterTheWindow(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestMirroredRecordIsFoundByTheIDThatItsJobShows(t *testing.T) {
 	t.Parallel()
 	m := openMirror(t)

@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -20,7 +22,6 @@ func (m mirrored) zeros(offset int64, size int) []byte {
 	})
 }
 
-//tier:gate
 func TestItemsShareAnImportsLimitOfDecompressedBytes(t *testing.T) {
 	t.Parallel()
 	m := openMirror(t, func(c *queen.Config) { c.DecompressedBytesMax = 1 << 20 })
@@ -67,7 +68,6 @@ func TestRefusedBatchesCountTowardsTheLimitOfAnImport(t *testing.T) {
 	m.Want([]any{got[8].Err, got[8].Status, got[8].LogStart, got[8].End}, []any{nil, store.ImportMoved, 7, 7})
 }
 
-//tier:gate
 func TestAnImportStopsAtItsLimitOfRows(t *testing.T) {
 	t.Parallel()
 	m := openMirror(t)
@@ -98,7 +98,6 @@ func (c leavingClient) Err() error {
 	return c.Context.Err()
 }
 
-//tier:gate
 func TestAnImportEndsWhenItsClientLeaves(t *testing.T) {
 	t.Parallel()
 	m := openMirror(t)

@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -15,7 +17,6 @@ import (
 	"queenmq/store/objects"
 )
 
-//tier:gate
 func TestKafkaReadersReachTheEndAcrossGaps(t *testing.T) {
 	t.Parallel()
 	for mode, rows := range map[string]string{

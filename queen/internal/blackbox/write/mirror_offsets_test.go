@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -60,7 +62,6 @@ func (m mirrored) shareAll(group string) (offsets []int64) {
 	}
 }
 
-//tier:gate
 func TestEveryKindOfGroupReachesLagZeroAcrossGaps(t *testing.T) {
 	t.Parallel()
 	m := openMirror(t)

@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -91,7 +93,6 @@ func TestSQLRefusesTheWritesOfAStaleBroker(t *testing.T) {
 	m.Must(m.PromoteMirror(ctx, "marker", store.Promotion{})) // as it is, without the source
 }
 
-//tier:gate
 func TestOutboxRowsAndTimersWaitForThePromotion(t *testing.T) {
 	t.Parallel()
 	m := openMirror(t)

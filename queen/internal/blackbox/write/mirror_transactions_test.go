@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -10,7 +12,6 @@ import (
 	"queenmq/store"
 )
 
-//tier:gate
 func TestACommitOfTheSourceCanBeRepeated(t *testing.T) {
 	t.Parallel()
 	m := openMirror(t)

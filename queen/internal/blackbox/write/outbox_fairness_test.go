@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -10,7 +12,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestQueuesAndPartitionsDoNotWaitForEachOther(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.Isolated(t).Config()

@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -8,7 +10,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestBrokerListensOnceTheOutboxIsUsedAndMutesItUnderLoad(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.IsolatedConfig(t)

@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -62,7 +64,6 @@ func (a app) verdicts(queue string, m sqlMessage) (errs [4]error) {
 	return errs
 }
 
-//tier:gate
 func TestSQLRejectsWhatABrokerRejects(t *testing.T) {
 	t.Parallel()
 	a := openOutbox(t, storetest.Isolated(t))

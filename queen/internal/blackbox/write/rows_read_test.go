@@ -1,3 +1,5 @@
+//go:build release
+
 package write_test
 
 import (
@@ -35,8 +37,6 @@ var pathStatements = []string{
 
 // PostgreSQL takes any index that fits a part of a condition, if it expects one row for that part. A connection
 // keeps such a plan while the tables grow.
-//
-//tier:gate
 func TestWritesPopsAndAcksReadFewRowsWhateverTheStatistics(t *testing.T) {
 	t.Parallel()
 	for name, prepare := range map[string]func(*traffic){

@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -97,8 +99,6 @@ func dueOf(t *testing.T, m *queentype.StoredMessage) time.Time {
 }
 
 // Half of the timers are declared again all the time, with a new payload.
-//
-//tier:gate
 func TestEachOccurrenceIsStoredOnceOnManyBrokers(t *testing.T) {
 	t.Parallel()
 	r := openRepeater(t, storetest.Isolated(t), noDedup)
@@ -216,7 +216,6 @@ func TestConcurrentFirstDeclarationsAgree(t *testing.T) {
 	r.Want([]any{string(r.timer().Payload), r.timer().DeliverAt.UTC()}, "[2 2099-01-01 00:00:00 +0000 UTC]")
 }
 
-//tier:gate
 func TestOccurrenceIsStoredOnceWhenTheResponseIsLost(t *testing.T) {
 	t.Parallel()
 	link, db := enginetest.OpenThroughProxy(t)
@@ -230,8 +229,6 @@ func TestOccurrenceIsStoredOnceWhenTheResponseIsLost(t *testing.T) {
 }
 
 // A firing call reaches PostgreSQL only after its broker has given up, and the timer has changed.
-//
-//tier:gate
 func TestLateFiringChangesNothing(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string]queentype.TimerOp{
@@ -305,7 +302,6 @@ func TestRunsWithAFixedIDDoNotOverlap(t *testing.T) {
 	r.Want(string(r.stored(2)[1].TransactionID), "report")
 }
 
-//tier:gate
 func TestRepeatingTimerThatCannotFireStaysAndDelaysNoOther(t *testing.T) {
 	t.Parallel()
 	for reason, change := range map[string]string{

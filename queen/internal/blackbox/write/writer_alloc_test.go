@@ -1,6 +1,6 @@
 // The race detector makes sync.Pool drop items at random.
 
-//go:build !race
+//go:build long && !race
 
 package write_test
 
@@ -25,8 +25,6 @@ const (
 )
 
 // Not parallel: it counts what the whole process allocates.
-//
-//tier:gate
 func TestRecordsAreNotCopiedMoreThanNeeded(t *testing.T) {
 	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.TailBytesMax = 1 })
 	enginetest.CreateTopic(t, e, "t", 1)

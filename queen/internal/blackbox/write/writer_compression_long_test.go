@@ -22,8 +22,6 @@ import (
 
 // For any mix of accepted and rejected batches in a segment, reads return the bytes that
 // were sent, and sizes refer to the served form.
-//
-//tier:gate
 func TestCompressedLogRoundTrips(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -47,8 +49,6 @@ func logged(t interface {
 }
 
 // After a restart, every read path returns the pushed messages.
-//
-//tier:gate
 func TestCompressedMessagesAreReadEverywhere(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -145,8 +145,6 @@ func TestCompressedBatchLosesItsDuplicates(t *testing.T) {
 
 // A retry after a lost response sends the same bytes: no other flush has reused its pooled
 // buffer.
-//
-//tier:gate
 func TestCompressedSegmentIsRetriedUnchanged(t *testing.T) {
 	t.Parallel()
 	l, db := enginetest.OpenThroughProxy(t)

@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -65,8 +67,6 @@ func (r *fixture) want(got queentype.Pushed, status queentype.PushStatus, origin
 
 // Every edge case must give the same results with the dedup cache on, off and too small to
 // hold anything.
-//
-//tier:gate
 func TestDeduplicationEdgeCases(t *testing.T) {
 	t.Parallel()
 	runEdges(t, func(*queen.Config) {})
@@ -464,8 +464,6 @@ var edges = map[string]func(*fixture){
 
 // Setting the window to 0 on any broker frees the partition's dedup cache entry, with or
 // without a later push.
-//
-//tier:gate
 func TestAPartitionWithoutAWindowTakesNoMemory(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

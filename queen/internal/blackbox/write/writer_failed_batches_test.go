@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -15,8 +17,6 @@ import (
 
 // A client sends its second batch before it learns that the first failed. If the second
 // were stored, the first would be out of order forever.
-//
-//tier:gate
 func TestABatchDoesNotOvertakeAFirstOneThatFailed(t *testing.T) {
 	t.Parallel()
 	for name, broken := range map[string]string{ // the table to remove for each failure

@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -14,7 +16,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestAppendsTakeTheFastPathUnlessAnotherBrokerWrites(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))

@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -64,8 +66,6 @@ func inOneFlush(t *testing.T, e *enginetest.Broker, requests int) (out []queenty
 
 // With a window of 0, requests with the same id are all stored, even by a broker that
 // first folded them under a stale window.
-//
-//tier:gate
 func TestRequestsOfOneFlushAreAllStoredWithoutAWindow(t *testing.T) {
 	t.Parallel()
 	for name, stale := range map[string]bool{"known": false, "not known yet": true} {
@@ -147,8 +147,6 @@ func TestIDsOfAResentBatchAreNotCached(t *testing.T) {
 }
 
 // If the window became 0 after folding, the folded messages are stored too.
-//
-//tier:gate
 func TestFoldedMessagesAreStoredWhenTheWindowIsRemoved(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))

@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -91,7 +93,6 @@ var writePaths = map[string]func(unpolled, []queentype.Message){
 	},
 }
 
-//tier:gate
 func TestRetriesAreDuplicatesAfterATopicGrows(t *testing.T) {
 	t.Parallel()
 	a, b := openUnpolled(t)
@@ -131,7 +132,6 @@ func TestRetriesAreDuplicatesAfterATopicGrows(t *testing.T) {
 	a.wantStored("results", 40)
 }
 
-//tier:gate
 func TestRetriesThatRaceGrowthAreStoredOnce(t *testing.T) {
 	t.Parallel()
 	a, b := openUnpolled(t)
@@ -166,8 +166,6 @@ func TestRetriesThatRaceGrowthAreStoredOnce(t *testing.T) {
 }
 
 // A client that has seen a partition at one broker must find it at the next, before that one polls.
-//
-//tier:gate
 func TestEveryBrokerReportsANewPartitionWithoutAPoll(t *testing.T) {
 	t.Parallel()
 	a, b := openUnpolled(t)

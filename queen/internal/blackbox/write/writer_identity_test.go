@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -11,8 +13,6 @@ import (
 )
 
 // The id that the broker has cached passes to another partition, and no new database epoch reveals it.
-//
-//tier:gate
 func TestAppendIsRefusedIfItsPartitionIDHasPassedToAnother(t *testing.T) {
 	t.Parallel()
 	push := func(t *testing.T, e *enginetest.Broker) {

@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -83,8 +85,6 @@ func holdLong(t *testing.T, db *store.DB) (release func()) {
 }
 
 // A long duplicate search delays the partition's next flush if other partitions are busy.
-//
-//tier:gate
 func TestLongSearchIsFollowedByCooldown(t *testing.T) {
 	t.Parallel()
 	db := enginetest.OpenNamed(t)

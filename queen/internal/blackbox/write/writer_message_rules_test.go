@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -63,7 +65,6 @@ func allPaths(e enginetest.StoredLog) map[string]func(queue string, headers int)
 	return paths
 }
 
-//tier:gate
 func TestEveryPathAppliesTheQueuesRules(t *testing.T) {
 	t.Parallel()
 	registry := prometheus.NewRegistry()
@@ -103,7 +104,6 @@ func TestEveryPathAppliesTheQueuesRules(t *testing.T) {
 	e.Want(e.Count("broker_endpoints WHERE tasks_reported_at IS NOT NULL"), 0)
 }
 
-//tier:gate
 func TestEveryPathLimitsHeaders(t *testing.T) {
 	t.Parallel()
 	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))

@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -41,8 +43,6 @@ func gathered(t *testing.T, r *prometheus.Registry) map[string]float64 {
 }
 
 // Dedup results are counted by layer, and searched offsets by dedup cache mode.
-//
-//tier:gate
 func TestDeduplicationIsCounted(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

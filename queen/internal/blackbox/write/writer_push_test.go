@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -143,7 +145,6 @@ func TestPushOfOldAndNewIDsKeepsOrderWithoutGaps(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestPushTheSameIDsThroughTwoBrokersStoresEachOnce(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)

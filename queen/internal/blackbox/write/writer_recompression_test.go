@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -17,7 +19,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestTopicsStoreBatchesInTheirOwnCodec(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t))
@@ -76,8 +77,6 @@ func TestTopicsStoreBatchesInTheirOwnCodec(t *testing.T) {
 
 // A batch that grows when recompressed counts against the memory budget at its larger
 // size.
-//
-//tier:gate
 func TestRecompressedBatchesCountAsTheyAreStored(t *testing.T) {
 	t.Parallel()
 	const size = 300 << 10

@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -96,7 +98,6 @@ func inEachMode(t *testing.T, f func(t *testing.T, r *fixture)) {
 	}
 }
 
-//tier:gate
 func TestRecordWhoseKeyIsStoredIsDropped(t *testing.T) {
 	t.Parallel()
 	inEachMode(t, func(t *testing.T, r *fixture) {
@@ -202,7 +203,6 @@ func TestLastMatchingHeaderIsTheID(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestBatchOfDuplicatesReturnsTheFirstOriginal(t *testing.T) {
 	t.Parallel()
 	inEachMode(t, func(t *testing.T, r *fixture) {
@@ -225,7 +225,6 @@ func TestBatchOfDuplicatesReturnsTheFirstOriginal(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestDuplicatesAreDroppedFromEveryCodec(t *testing.T) {
 	t.Parallel()
 	for _, codec := range logtest.AllCodecs {
@@ -255,7 +254,6 @@ func TestDuplicatesAreDroppedFromEveryCodec(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestBatchesInOneFlushDropEachOthersKeys(t *testing.T) {
 	t.Parallel()
 	inEachMode(t, func(t *testing.T, r *fixture) {
@@ -326,7 +324,6 @@ func TestKafkaAndHTTPShareIDs(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestTimeToLiveOfARecordOnlyShortens(t *testing.T) {
 	t.Parallel()
 	inEachMode(t, func(t *testing.T, r *fixture) {
@@ -370,7 +367,6 @@ func TestIDExpiresBeyondTheOffsetLimit(t *testing.T) {
 	})
 }
 
-//tier:gate
 func TestTwoBrokersStoreOneKeyOnce(t *testing.T) {
 	t.Parallel()
 	inEachMode(t, func(t *testing.T, r *fixture) {
@@ -399,8 +395,6 @@ func TestTwoBrokersStoreOneKeyOnce(t *testing.T) {
 }
 
 // A broker with stale queue options rereads the record ids under the new dedup source.
-//
-//tier:gate
 func TestSourceSetOnAnotherBrokerHoldsAtOnce(t *testing.T) {
 	t.Parallel()
 	inEachMode(t, func(t *testing.T, r *fixture) {

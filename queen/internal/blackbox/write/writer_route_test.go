@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -10,7 +12,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestDedupSourceAppliesToEveryWriteWithoutAnID(t *testing.T) {
 	t.Parallel()
 	a, b := openUnpolled(t)
@@ -46,7 +47,6 @@ func TestDedupSourceAppliesToEveryWriteWithoutAnID(t *testing.T) {
 	a.Want(errors.Is(push("soon").Err, queentype.ErrInvalidRecord), true)
 }
 
-//tier:gate
 func TestFirstPushWithAnIDGivesATopicTheDefaultWindow(t *testing.T) {
 	t.Parallel()
 	a, b := openUnpolled(t)

@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -127,8 +129,6 @@ func TestBatchesWaitForAHeartbeatInOrderUnlessAnEarlierOneHasFailed(t *testing.T
 }
 
 // The broker that has forwarded a request may have told its client to retry by now.
-//
-//tier:gate
 func TestSQLRefusesAForwardedWriteAfterItsLease(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.WriteTimeout = time.Second })
@@ -140,8 +140,6 @@ func TestSQLRefusesAForwardedWriteAfterItsLease(t *testing.T) {
 }
 
 // A trigger makes each heartbeat take longer than a heartbeat lasts.
-//
-//tier:gate
 func TestWritesAreSentHoweverSlowTheHeartbeatsCommit(t *testing.T) {
 	t.Parallel()
 	e := enginetest.OpenStoredLog(t, storetest.Isolated(t))
@@ -153,7 +151,6 @@ func TestWritesAreSentHoweverSlowTheHeartbeatsCommit(t *testing.T) {
 	wantErr(t, e.Push(ctx, []queentype.Message{enginetest.Msg("q", "", "slow", "1")})[0].Err, nil)
 }
 
-//tier:gate
 func TestAWriteFromBeforeACutOffIsNotSentAfterwards(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -175,8 +172,6 @@ func TestAWriteFromBeforeACutOffIsNotSentAfterwards(t *testing.T) {
 }
 
 // The broker takes its heartbeat for fresh, but by the database's clock it has expired.
-//
-//tier:gate
 func TestSQLRefusesTheWritesOfADroppedBroker(t *testing.T) {
 	t.Parallel()
 	db := storetest.Isolated(t)
@@ -221,7 +216,6 @@ func TestAWritesDeadlineIsReadOnceItHasAConnection(t *testing.T) {
 	wantErr(t, enginetest.ErrorOf(e.DB.KV(ctx, uuid.New(), false, []store.KVOp{})), nil)
 }
 
-//tier:gate
 func TestAFullDiskIsReportedBeforeTheRequestEnds(t *testing.T) {
 	t.Parallel()
 	e := enginetest.OpenStoredLog(t, storetest.Isolated(t), func(c *queen.Config) { c.WriteTimeout = 0 })
@@ -234,8 +228,6 @@ func TestAFullDiskIsReportedBeforeTheRequestEnds(t *testing.T) {
 }
 
 // Each locked partition keeps a flush waiting, and there are fewer flushers and isolated slots.
-//
-//tier:gate
 func TestLockedPartitionsTakeTurnsWithTheirFlushes(t *testing.T) {
 	t.Parallel()
 	cfg := storetest.IsolatedConfig(t)

@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -12,7 +14,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestBrokerStampsBatchesOfALogAppendTimeTopic(t *testing.T) {
 	t.Parallel()
 	for _, codec := range logtest.AllCodecs {

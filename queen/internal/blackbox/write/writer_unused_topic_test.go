@@ -1,3 +1,5 @@
+//go:build long
+
 package write_test
 
 import (
@@ -22,7 +24,6 @@ func (e unpolled) lookUpWith(name string, partitions int, other unpolled) queent
 	return enginetest.LookUpQueue(e.T, other.Broker, name).Queue
 }
 
-//tier:gate
 func TestPushWithAPartitionNameTurnsAnUnusedTopicIntoAQueue(t *testing.T) {
 	t.Parallel()
 	a, b := openUnpolled(t)
@@ -57,7 +58,6 @@ func TestPushWithAPartitionNameTurnsAnUnusedTopicIntoAQueue(t *testing.T) {
 	enginetest.UntilStored(t, a.Broker, "keyed", "order-17", 1)
 }
 
-//tier:gate
 func TestTopicThatWasWrittenOrConfiguredKeepsItsPartitions(t *testing.T) {
 	t.Parallel()
 	a, b := openUnpolled(t)

@@ -1,3 +1,5 @@
+//go:build long
+
 package avro
 
 import (
@@ -34,8 +36,6 @@ func wantBounded(t *testing.T, name string, work func()) {
 	}
 }
 
-//tier:gate
-//tier:norace
 func TestParsingHostileSchemasIsBounded(t *testing.T) {
 	long := strings.Repeat("ü", 240) + ".R"
 	branching := record("A", `["A",`+record("B", `["A","B"]`)+`],"default":`+strings.Repeat(`{"a":`, 60)+"1"+strings.Repeat("}", 60))
@@ -66,8 +66,6 @@ func TestParsingHostileSchemasIsBounded(t *testing.T) {
 	}
 }
 
-//tier:gate
-//tier:norace
 func TestComparingHostileSchemasIsBounded(t *testing.T) {
 	wide := "[" + numbered(10_000, record("R@", `"int"`)) + "]"
 	for name, c := range map[string]struct {

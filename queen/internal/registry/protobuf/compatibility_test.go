@@ -1,3 +1,5 @@
+//go:build long
+
 package protobuf
 
 import (
@@ -22,7 +24,6 @@ func wantProblems(t *testing.T, before, after format.Input, backward, forward st
 	}
 }
 
-//tier:gate
 func TestTypesChangeWithinTheirGroup(t *testing.T) {
 	t.Parallel()
 	groups := map[string]int{}

@@ -1,3 +1,5 @@
+//go:build long
+
 package rest_test
 
 import (
@@ -311,7 +313,6 @@ func TestALookupPrefersTheSameReferences(t *testing.T) {
 		POST /subjects/o {$Inlined,ref(C c 1)} => {…"version":2,…}`)
 }
 
-//tier:gate
 func TestAnUnusedRegistryMakesNoSQLCall(t *testing.T) {
 	t.Parallel()
 	server := storetest.NewServer(t, "log_statement=all")

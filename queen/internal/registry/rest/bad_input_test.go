@@ -1,3 +1,5 @@
+//go:build long
+
 package rest_test
 
 import (
@@ -46,7 +48,6 @@ func TestBadRequestsNameTheirCause(t *testing.T) {
 		GET /subjects?deleted=true => []`)
 }
 
-//tier:gate
 func TestLimitsAreNamed(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)

@@ -1,3 +1,5 @@
+//go:build long
+
 package rest_test
 
 import (
@@ -11,7 +13,6 @@ import (
 	"queenmq/store/storetest"
 )
 
-//tier:gate
 func TestListOfSchemasTakesFewQueries(t *testing.T) {
 	t.Parallel()
 	const subjects = registry.EntriesPerCall + 20

@@ -1,3 +1,5 @@
+//go:build long
+
 package rest_test
 
 import (
@@ -104,7 +106,6 @@ func (s *site) as(p protoProducer, path string) registry.Version {
 	return s.version("POST", path+"?"+p.query, protoBody(p.text))
 }
 
-//tier:gate
 func TestEveryReaderFindsTheMessageThatAProducerWrote(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)

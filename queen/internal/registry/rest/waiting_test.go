@@ -1,3 +1,5 @@
+//go:build long
+
 package rest_test
 
 import (
@@ -24,9 +26,6 @@ func (s *site) status(ctx context.Context, method, path, body string) int {
 }
 
 // The large registrations wait for a lock here, as they otherwise would for each other.
-//
-//tier:gate
-//tier:norace
 func TestWaitingLargeSchemasDelayNoProducer(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
@@ -56,7 +55,6 @@ func TestWaitingLargeSchemasDelayNoProducer(t *testing.T) {
 	}
 }
 
-//tier:gate
 func TestOnlyProducersWaitForTheStandby(t *testing.T) {
 	t.Parallel()
 	primary := storetest.NewServer(t, "synchronous_standby_names='standby'")

@@ -1,4 +1,4 @@
-//go:build long
+//go:build release
 
 package diskguard_test
 

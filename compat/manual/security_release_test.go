@@ -1,0 +1,12 @@
+//go:build release
+
+package manual
+
+import (
+	"testing"
+)
+
+func TestManualSecurityWalkthrough(t *testing.T) {
+	t.Parallel()
+	current.runSecurityWalkthrough(t)
+}
