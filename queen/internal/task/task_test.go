@@ -129,7 +129,7 @@ func TestATaskRunsOnlyWhenAsked(t *testing.T) {
 		r.Add(ctx, Task{Name: "a", Every: time.Minute, Wake: wake, Round: func(context.Context) error { rounds.Add(1); return failure }})
 		wantAfter := func(d time.Duration, want int32) {
 			t.Helper()
-			time.Sleep(d)
+			<-time.After(d)
 			synctest.Wait()
 			if got := rounds.Load(); got != want {
 				t.Fatalf("%d rounds, want %d", got, want)

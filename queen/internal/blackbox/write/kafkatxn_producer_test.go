@@ -46,7 +46,7 @@ func newTopic(t *testing.T, e *enginetest.Broker, change ...func(*queentype.Queu
 // open starts a broker on a new schema.
 func openTopic(t *testing.T, change ...func(*queen.Config)) *enginetest.Broker {
 	t.Helper()
-	return enginetest.Open(t, enginetest.OpenNamed(t), append(change)...)
+	return enginetest.Open(t, enginetest.OpenNamed(t), change...)
 }
 
 func wantErr(t *testing.T, got, want error) {
