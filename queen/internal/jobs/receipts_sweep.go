@@ -37,7 +37,7 @@ type sweep struct {
 }
 
 func (s *sweep) round(ctx context.Context) error {
-	active := s.active()
+	active := s.cfg.Active()
 	if epoch := s.cfg.DB.Incarnation().Epoch; !active || s.waiting == nil || epoch != s.epoch {
 		*s = sweep{Receipts: s.Receipts, epoch: epoch, waiting: map[key]struct{}{}}
 	}

@@ -2,7 +2,6 @@ package jobs
 
 import (
 	"context"
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -30,7 +29,6 @@ type ReceiptsConfig struct {
 type Receipts struct {
 	cfg       ReceiptsConfig
 	completed prometheus.Counter
-	manual    atomic.Bool // a test runs the rounds
 }
 
 // NewReceipts returns the service Receipts. It starts no goroutines.
@@ -39,8 +37,6 @@ func NewReceipts(cfg ReceiptsConfig) *Receipts {
 		Name: "queen_jobs_completed_without_ack_total", Help: "Jobs that this broker finished because a transaction had completed them, and no ack followed within a second.",
 	})}
 }
-
-func (svc *Receipts) active() bool { return svc.cfg.Active() && !svc.manual.Load() }
 
 // Tasks returns the sweep, and the purges of receipts and of results.
 func (svc *Receipts) Tasks() []task.Task {
@@ -76,7 +72,7 @@ type purge struct {
 }
 
 func (p *purge) round(ctx context.Context) error {
-	for p.active() {
+	for p.cfg.Active() {
 		from, began, full := p.from, time.Now(), p.full.due()
 		if full {
 			from = time.Time{}

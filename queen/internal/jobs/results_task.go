@@ -19,7 +19,7 @@ const resultRows = 1000
 // purgeResults deletes the results that their queues no longer keep. It also names those that the sweep has missed, as
 // while a broker of the previous release ran it.
 func (svc *Receipts) purgeResults(ctx context.Context) error {
-	if !svc.active() {
+	if !svc.cfg.Active() {
 		return nil
 	}
 	for from := int64(0); ; {
@@ -30,7 +30,7 @@ func (svc *Receipts) purgeResults(ctx context.Context) error {
 			return task.BackOff(err)
 		}
 		from = next
-		if from == 0 || !svc.active() {
+		if from == 0 || !svc.cfg.Active() {
 			return svc.nameResults(ctx)
 		}
 	}
