@@ -46,6 +46,9 @@ func TestUsageErrorsNameTheCause(t *testing.T) {
 		}
 	}
 	f("nosuch", "nosuch")
+	f("use --group VALUE, or -g VALUE", "pop", "q", "--url=127.0.0.1:1", "-g=billing")
+	f("use --group VALUE, or -g VALUE", "pop", "q", "--url=127.0.0.1:1", "-group")
+	f("use --partition VALUE, or -p VALUE", "push", "q", "1", "--url=127.0.0.1:1", "-partition=a")
 	f("see queen --help", "stream", "list")
 	f("see queen queue --help", "queue")
 	f("see queen push --help", "push")

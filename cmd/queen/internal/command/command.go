@@ -68,7 +68,7 @@ func Run(env *Env, grammar any, args []string) int {
 		env.report(withoutContent(err, args) + usageHint(err))
 		return ExitUsage
 	}
-	if err := errors.Join(checkEmpty(parsed), checkRepeated(parsed), checkUnused(parsed)); err != nil {
+	if err := errors.Join(checkSingleDash(parsed), checkEmpty(parsed), checkRepeated(parsed), checkUnused(parsed)); err != nil {
 		env.report(err.Error())
 		return ExitUsage
 	}
@@ -130,6 +130,25 @@ func usageHint(err error) string {
 		return "; flags go after the command: queen COMMAND --FLAG; see queen --help"
 	}
 	return "; see queen --help"
+}
+
+// checkSingleDash rejects -g=NAME and -group. The parser would take them for -g with the values "=NAME" and "roup".
+func checkSingleDash(parsed *kong.Context) error {
+	for _, at := range parsed.Path {
+		if at.Flag == nil || at.Flag.Short == 0 {
+			continue
+		}
+		short, long := "-"+string(at.Flag.Short), "-"+at.Flag.Name
+		for _, arg := range parsed.Args {
+			if arg == "--" {
+				break
+			}
+			if name, value, _ := strings.Cut(arg, "="); name == long || name == short && value != "" { // -K= names the separator "="
+				return fmt.Errorf("%s is written wrongly: use -%s VALUE, or %s VALUE with a space", name, long, short)
+			}
+		}
+	}
+	return nil
 }
 
 // checkRepeated rejects a second value for a flag that is tagged once:"". The last value would win, although
