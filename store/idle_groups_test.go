@@ -3,6 +3,7 @@
 package store_test
 
 import (
+	"fmt"
 	"testing"
 
 	"queenmq/store"
@@ -30,7 +31,12 @@ func TestTheSearchForIdleGroupsTakesWholeQueuesUpToItsLimit(t *testing.T) {
 	defer conn.Release()
 
 	all, err := store.IdleGroupsWithin(t.Context(), conn.Conn(), 2002)
-	if err != nil || all.Unchecked != 0 || len(all.Groups) != 3 || all.Groups[0].Group != "idle" || all.Groups[0].Kept != 2 || all.Groups[1].Queue != "small" {
+	var got []string
+	for _, g := range all.Groups {
+		got = append(got, fmt.Sprintf("%s/%s:%d:%t", g.Queue, g.Group, g.Kept, g.Partly))
+	}
+	// The group behind still commits in one partition of the large queue, but keeps the messages of the other.
+	if err != nil || all.Unchecked != 0 || fmt.Sprint(got) != "[large/behind:2:true large/idle:2:false small/behind:1:false small/idle:1:false]" {
 		t.Errorf("within the limit: %+v, %v", all, err)
 	}
 	some, err := store.IdleGroupsWithin(t.Context(), conn.Conn(), 2001)
