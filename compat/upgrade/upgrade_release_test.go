@@ -23,6 +23,11 @@ func TestPausedReleasedBrokerCannotWriteAtAHigherFeatureLevel(t *testing.T) {
 	db := openDatabase(t, dir)
 	old.push(t, "q", "before")
 	check(t, db.migrate(t, currentBinary))
+	// The migration that adds a level gives the triggers its number. There may be no such level yet.
+	db.exec(t, fmt.Sprintf(`DO $$ DECLARE d text; BEGIN
+		FOR d IN SELECT pg_get_triggerdef(oid) FROM pg_trigger WHERE tgname = 'refuse_outdated_broker' AND tgrelid = 'log_segments'::regclass LOOP
+			EXECUTE replace(replace(d, 'CREATE TRIGGER', 'CREATE OR REPLACE TRIGGER'), '''%d''', '''%d''');
+		END LOOP; END $$`, previousRelease.featureLevel, previousRelease.featureLevel+1))
 	raise := func(silentMs int) error {
 		_, err := db.conn.Exec(t.Context(), storetest.SQL(`SELECT feature_level_use($1, $2)`), previousRelease.featureLevel+1, silentMs)
 		return err
