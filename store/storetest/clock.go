@@ -71,14 +71,15 @@ func (c *Clock) Stop(at time.Time) {
 	c.set(`stopped = $1`, at)
 }
 
-// set changes the clock, and moves the brokers' heartbeats with it.
+// set changes the clock, and moves the brokers' heartbeats with it. An update of brokers deletes the rows of
+// broker_beats, so it must copy their counts. A broker whose count goes back assumes that the database was restored.
 func (c *Clock) set(assignments string, value any) {
 	c.t.Helper()
 	var b pgx.Batch
-	b.Queue(`LOCK brokers, broker_beats IN EXCLUSIVE MODE`)
-	b.Queue(`WITH changed AS (UPDATE test_clock.setting SET `+assignments+` RETURNING COALESCE(stopped, test_clock.now() + ahead) - now() AS jump),
-	              beats AS (UPDATE broker_beats SET heartbeat_at = heartbeat_at + jump FROM changed)
-	         UPDATE brokers SET heartbeat_at = heartbeat_at + jump FROM changed`, value)
+	b.Queue(`LOCK brokers IN EXCLUSIVE MODE`)
+	b.Queue(`WITH changed AS (UPDATE test_clock.setting SET `+assignments+` RETURNING COALESCE(stopped, test_clock.now() + ahead) - now() AS jump)
+	         UPDATE brokers b SET heartbeat_at = latest.heartbeat_at + jump, beats = latest.beats
+	           FROM changed, current_brokers latest WHERE latest.id = b.id`, value)
 	err := pgx.BeginFunc(context.Background(), c.pool, func(tx pgx.Tx) error { return tx.SendBatch(context.Background(), &b).Close() })
 	if err != nil {
 		c.t.Fatalf("set the clock: %v", err)

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
+	"queenmq/store"
 )
 
 // The clock relies on the planner, so this test reads it wherever Queen's SQL can. All forms are prepared before it exists.
@@ -64,4 +66,29 @@ func TestTheClockReachesAllSQLOfOneDatabase(t *testing.T) {
 	want(at, at)
 	clock.Advance(-time.Minute)
 	want(at.Add(-time.Minute), at.Add(-time.Minute))
+}
+
+func TestAJumpOfTheClockKeepsTheBrokersAndTheDatabaseEpoch(t *testing.T) {
+	t.Parallel()
+	db, instance := Isolated(t), uuid.New()
+	id, err := db.Register(t.Context(), store.BrokerRow{Instance: instance, Host: "127.0.0.1", Port: 9092, Version: "test"}, -1, uuid.Nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	clock, epoch := NewClock(t, db), db.Incarnation().Epoch
+	for _, jump := range []time.Duration{time.Hour, -2 * time.Hour} {
+		clock.Advance(jump)
+		var age time.Duration
+		if err := Pool(t, db).QueryRow(t.Context(), `SELECT clock_timestamp() - heartbeat_at FROM current_brokers`).Scan(&age); err != nil || age.Abs() > 10*time.Minute {
+			t.Errorf("after a jump of %v, the heartbeat is %v old, %v", jump, age, err)
+		}
+		for range 3 {
+			if ok, err := db.Heartbeat(t.Context(), id, instance); !ok || err != nil {
+				t.Fatalf("heartbeat: %v, %v", ok, err)
+			}
+		}
+	}
+	if got := db.Incarnation().Epoch; got != epoch {
+		t.Errorf("the database epoch went from %d to %d", epoch, got)
+	}
 }
