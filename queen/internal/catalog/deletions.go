@@ -90,8 +90,8 @@ func (adm *Admin) AwaitChecks(ctx context.Context) {
 	}
 }
 
-// resumeDeletionChecks retries the check after an outage, on behalf of all requests.
-func (c *Catalog) resumeDeletionChecks(ctx context.Context) error {
+// ResumeDeletionChecks retries the check after an outage, on behalf of all requests.
+func (c *Catalog) ResumeDeletionChecks(ctx context.Context) error {
 	if !c.deletions.suspended() {
 		return nil
 	}

@@ -195,7 +195,7 @@ func (c *Catalog) Task(interval, timeout time.Duration) task.Task {
 	return task.Task{Name: "catalog", Every: interval, FixedRate: true, Round: func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
-		if err := c.resumeDeletionChecks(ctx); err != nil {
+		if err := c.ResumeDeletionChecks(ctx); err != nil {
 			return err
 		}
 		return c.Sync(ctx)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"reflect"
+	"sync"
 	"testing"
 	"time"
 
@@ -25,6 +26,7 @@ import (
 	"queenmq/queen/internal/writer"
 	"queenmq/queen/queentype"
 	"queenmq/store"
+	"queenmq/store/delay"
 )
 
 // Open opens an engine on db and closes it after the test. Its only periodic task is the heartbeat; see
@@ -44,7 +46,17 @@ func Open(t testing.TB, db *store.DB, change ...func(*queen.Config)) *Broker {
 	if err != nil {
 		t.Fatal(err)
 	}
+	// A stall of a busy machine suspends these checks, and the task that resumes them does not run. This makes no SQL call otherwise.
+	var resuming sync.WaitGroup
+	resuming.Go(func() {
+		for delay.Sleep(t.Context(), 100*time.Millisecond) == nil {
+			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+			_ = e.Catalog.ResumeDeletionChecks(ctx)
+			cancel()
+		}
+	})
 	t.Cleanup(func() {
+		resuming.Wait()
 		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 		defer cancel()
 		if err := e.Close(ctx); err != nil {

@@ -101,7 +101,7 @@ func singleLeases(q topic) {
 	q.pop(9, "b2 e1")
 	for _, by := range []time.Duration{time.Hour, time.Second} {
 		x, err := q.other.Extend(ctx, first.LeaseID, by)
-		q.Want([]any{err, x.Partitions, time.Until(x.Until) > 30*time.Minute}, "[<nil> 1 true]")
+		q.Want([]any{err, x.Partitions, x.Until.Sub(enginetest.Query[time.Time](q.T, q.DB, `SELECT now()`)) > 30*time.Minute}, "[<nil> 1 true]")
 	}
 	q.expire()
 	x, err := q.Extend(ctx, first.LeaseID, 0)
