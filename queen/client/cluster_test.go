@@ -174,8 +174,17 @@ type groupKind struct {
 
 // forEachKind runs a test on a new cluster for each combination.
 func forEachKind(t *testing.T, test func(t *testing.T, c *cluster, kind groupKind)) {
+	forKinds(t, []groupKind{{false, "individual"}, {false, "cumulative"}, {true, "individual"}, {true, "cumulative"}}, test)
+}
+
+// forEachOrder is forEachKind for a test with one job in each partition, where the ack mode has no effect.
+func forEachOrder(t *testing.T, test func(t *testing.T, c *cluster, kind groupKind)) {
+	forKinds(t, []groupKind{{false, "individual"}, {true, "individual"}}, test)
+}
+
+func forKinds(t *testing.T, kinds []groupKind, test func(t *testing.T, c *cluster, kind groupKind)) {
 	t.Parallel()
-	for _, kind := range []groupKind{{false, "individual"}, {false, "cumulative"}, {true, "individual"}, {true, "cumulative"}} {
+	for _, kind := range kinds {
 		t.Run(fmt.Sprintf("unordered=%t,%s", kind.unordered, kind.ackMode), func(t *testing.T) {
 			t.Parallel()
 			c := newCluster(t)

@@ -16,7 +16,7 @@ import (
 )
 
 func TestHandlerChoosesTheDelay(t *testing.T) {
-	forEachKind(t, func(t *testing.T, c *cluster, kind groupKind) {
+	forEachOrder(t, func(t *testing.T, c *cluster, kind groupKind) {
 		c.configure(jobs, `{"retryLimit":1,"retryDelay":3600000}`)
 		c.push("a/snooze", "b/soon", "c/later", "d/never")
 		var runs journal

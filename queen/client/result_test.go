@@ -134,16 +134,14 @@ func TestCompleteStoresAnEarlierResult(t *testing.T) {
 func TestManyLargeResultsAreAcknowledged(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
-	ids := make([]string, 200)
-	for i := range ids {
-		ids[i] = fmt.Sprint(i)
-	}
-	c.push(ids...)
+	const n = 200
+	c.fill(n, 1)
 	c.start(client.WorkerConfig{}, func(_ context.Context, job *client.Job) error {
 		job.SetResult(job.ID + strings.Repeat(" ", api.ResultBytesMax-10))
 		return nil
 	}).drain()
-	for _, id := range ids {
+	for i := range n {
+		id := fmt.Sprint(i)
 		want(t, `finished:"`+id, strings.TrimSpace(c.returned(id)))
 	}
 }

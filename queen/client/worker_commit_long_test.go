@@ -71,7 +71,7 @@ func TestResultsAreStoredOnlyWithTheCompletion(t *testing.T) {
 }
 
 func TestRunThatLostItsLeaseStoresNoResult(t *testing.T) {
-	forEachKind(t, func(t *testing.T, c *cluster, kind groupKind) {
+	forEachOrder(t, func(t *testing.T, c *cluster, kind groupKind) {
 		c.configure(results, `{"dedupWindowSeconds":0}`)
 		c.push("a")
 		url := c.once(route("transaction"), func(r *request) {

@@ -48,7 +48,7 @@ type nilError struct{ text string }
 func (e *nilError) Error() string { return e.text }
 
 func TestHandlerResultDecidesTheAck(t *testing.T) {
-	forEachKind(t, func(t *testing.T, c *cluster, kind groupKind) {
+	forEachOrder(t, func(t *testing.T, c *cluster, kind groupKind) {
 		c.configure(jobs, `{"retryLimit":1}`)
 		c.push("a/done", "b/error", "c/panic", "d/dead", "g/exit", "h/timeout", "i/nil")
 		var runs journal

@@ -12,6 +12,7 @@ import (
 	"net/url"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -105,10 +106,16 @@ func (s *site) push(messages ...queentype.Message) {
 // reject turns the next n messages of one partition into dead letters.
 func (s *site) reject(topic, group, reason string, n int) {
 	batch := must(s.engine.Pop(s.t.Context(), queentype.PopRequest{Queue: topic, Group: group, Batch: n, Wait: time.Minute}))[0]
+	var acks []queentype.Ack
 	for _, m := range batch.Messages {
-		check(s.engine.Ack(s.t.Context(), []queentype.Ack{{
+		acks = append(acks, queentype.Ack{
 			TransactionID: m.TransactionID, PartitionID: batch.PartitionID, LeaseID: batch.LeaseID, Group: group, Status: queentype.AckDead, Reason: reason,
-		}})[0].Err)
+		})
+	}
+	for request := range slices.Chunk(acks, 100) {
+		for _, acked := range s.engine.Ack(s.t.Context(), request) {
+			check(acked.Err)
+		}
 	}
 }
 

@@ -7,24 +7,6 @@ import (
 	"testing"
 )
 
-func TestPopSaysWhetherAcksMayComeInAnyOrder(t *testing.T) {
-	t.Parallel()
-	s := newSecured(t)
-	s.send("", `POST configure {"queue":"cumulative","options":{"ackMode":"cumulative"}}`, 200)
-	s.send("", `POST push {"items":[{"queue":"individual","payload":1},{"queue":"cumulative","payload":1}]}`, 201)
-	for pop, want := range map[string][2]bool{
-		"individual?consumerGroup=a":               {false, false},
-		"individual?consumerGroup=b&ordered=false": {true, false},
-		"cumulative?consumerGroup=c&ordered=false": {true, true},
-	} {
-		var got struct{ Unordered, CumulativeAck bool }
-		s.must(json.Unmarshal([]byte(s.send("", "POST pop/queue/"+pop, 200)), &got))
-		if [2]bool{got.Unordered, got.CumulativeAck} != want {
-			t.Errorf("%s: %+v, want %v", pop, got, want)
-		}
-	}
-}
-
 func TestPopSaysWhichDeliveryIsTheLast(t *testing.T) {
 	t.Parallel()
 	s := newSecured(t)
@@ -74,4 +56,7 @@ func TestUnorderedGroupOverHTTP(t *testing.T) {
 	s.send(worker, fmt.Sprintf(ack, second.PartitionID, ""), 400)
 	expect(fmt.Sprintf(ack, second.PartitionID, second.LeaseID), 200, `"success":true`)
 	expect("GET consumer-groups/g", 200, `"kind":"unordered","totalLag":2`)
+
+	s.send("", `POST configure {"queue":"q","options":{"ackMode":"cumulative"}}`, 200)
+	s.expect(worker, pop, 200, `"transactionId":"c"`, `"unordered":true`, `"cumulativeAck":true`)
 }

@@ -42,36 +42,6 @@ func formatPopped(got []queentype.Popped) string {
 	return s
 }
 
-func TestPopOfManyPartitionsHasOneLease(t *testing.T) {
-	t.Parallel()
-	e := enginetest.Open(t, storetest.Isolated(t))
-	for _, p := range []string{"a", "b", "c"} {
-		enginetest.PushTo(t, e, "q", p, 2)
-	}
-	first := popAll(t, e, queentype.PopRequest{Queue: "q", Partitions: 2, Batch: 9})
-	if formatPopped(first) != " q/a:01 q/b:01" || first[0].LeaseID == uuid.Nil || first[0].LeaseID != first[1].LeaseID {
-		t.Fatalf("popped%s, %+v", formatPopped(first), first)
-	}
-	rest := popAll(t, e, queentype.PopRequest{Queue: "q", Partitions: 9, Batch: 1})
-	if formatPopped(rest) != " q/c:0" {
-		t.Fatalf("popped%s while the first lease is live", formatPopped(rest))
-	}
-	lease := first[0].LeaseID
-	x, err := e.Extend(t.Context(), lease, time.Hour)
-	if err != nil || x.Partitions != 2 || time.Until(x.Until) < 50*time.Minute {
-		t.Fatalf("extended: %+v, %v", x, err)
-	}
-	enginetest.AckAll(t, e, first[0], queentype.AckCompleted)
-	e.Release(t.Context(), lease)
-	if again := popAll(t, e, queentype.PopRequest{Queue: "q", Partitions: 9, Batch: 9}); formatPopped(again) != " q/b:01" {
-		t.Fatalf("popped%s after the release", formatPopped(again))
-	}
-	x, err = e.Extend(t.Context(), lease, 0)
-	if err != nil || x.Partitions != 0 {
-		t.Fatalf("an ended lease was extended: %+v, %v", x, err)
-	}
-}
-
 // A pop by label also covers queues that are created while it waits.
 func TestPopByLabels(t *testing.T) {
 	t.Parallel()
@@ -106,41 +76,6 @@ func TestPopByLabels(t *testing.T) {
 	}
 	if _, err := e.Pop(t.Context(), queentype.PopRequest{}); !errors.Is(err, queentype.ErrInvalidRequest) {
 		t.Errorf("pop without a selection: %v", err)
-	}
-}
-
-// Only AckFailed counts toward the retry limit.
-func TestFailuresEndAsDeadLetters(t *testing.T) {
-	t.Parallel()
-	db := storetest.Isolated(t)
-	e := enginetest.Open(t, db)
-	limit, delay := 1, int64(3_600_000)
-	if _, err := e.Configure(t.Context(), "q", queentype.OptionsPatch{RetryLimit: &limit, RetryDelayMs: new(int64(0))}); err != nil {
-		t.Fatal(err)
-	}
-	enginetest.PushTo(t, e, "q", "a", 3)
-	f := func(status queentype.AckStatus, dead bool, want string) {
-		t.Helper()
-		p := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Batch: 9})
-		if formatPopped([]queentype.Popped{p}) != want {
-			t.Fatalf("popped%s, want%s", formatPopped([]queentype.Popped{p}), want)
-		}
-		a := e.Ack(t.Context(), []queentype.Ack{{TransactionID: p.Messages[0].TransactionID, PartitionID: p.PartitionID, LeaseID: p.LeaseID, Status: status, Reason: "a\x00b\xff"}})
-		if a[0].Err != nil || a[0].Dead != dead {
-			t.Fatalf("%s: %+v, want dead %v", status, a[0], dead)
-		}
-		e.Release(t.Context(), p.LeaseID)
-	}
-	f(queentype.AckFailed, false, " q/a:012")
-	f(queentype.AckRetry, false, " q/a:012")
-	f(queentype.AckFailed, true, " q/a:012")
-	f(queentype.AckDead, true, " q/a:12")
-	if _, err := e.Configure(t.Context(), "q", queentype.OptionsPatch{RetryDelayMs: &delay}); err != nil {
-		t.Fatal(err)
-	}
-	f(queentype.AckFailed, false, " q/a:2")
-	if p := popAll(t, e, queentype.PopRequest{Queue: "q"}); len(p) != 0 {
-		t.Errorf("popped%s before the delay has passed", formatPopped(p))
 	}
 }
 

@@ -39,20 +39,20 @@ func runNext(t *testing.T, e *enginetest.Broker, r queentype.PopRequest) string 
 
 func TestPopTakesTheFirstListedQueueWithMessages(t *testing.T) {
 	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t))
 	for _, order := range queentype.Orders() {
 		t.Run(order, func(t *testing.T) {
-			t.Parallel()
-			e := enginetest.Open(t, storetest.Isolated(t))
-			r := listOf(order, "a", "never", "b", "c")
-			enginetest.PushTo(t, e, "c", "p", 3)
-			enginetest.PushTo(t, e, "b", "p", 1)
+			a, b, c := order+"-a", order+"-b", order+"-c"
+			r := listOf(order, a, order+"-never", b, c)
+			enginetest.PushTo(t, e, c, "p", 3)
+			enginetest.PushTo(t, e, b, "p", 1)
 			got := []string{runNext(t, e, r), runNext(t, e, r)}
-			enginetest.PushTo(t, e, "b", "other", 1)
-			enginetest.PushTo(t, e, "a", "p", 2) // creates the queue
+			enginetest.PushTo(t, e, b, "other", 1)
+			enginetest.PushTo(t, e, a, "p", 2) // creates the queue
 			for range 6 {
 				got = append(got, runNext(t, e, r))
 			}
-			if want := "b c a a b c c "; strings.Join(got, " ") != want {
+			if want := []string{b, c, a, a, b, c, c, ""}; !slices.Equal(got, want) {
 				t.Errorf("popped from %q, want %q", got, want)
 			}
 		})

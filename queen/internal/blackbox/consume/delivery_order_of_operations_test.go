@@ -24,26 +24,45 @@ import (
 // These tests keep the right results of sequences that once lost messages. Package deliverymodel
 // searches for more.
 
-// pair is two brokers with the queue "q" and the group "g".
+// pair is two brokers with a queue and a group.
 type pair struct {
 	*testing.T
-	a, b      enginetest.StoredLog
-	unordered bool
+	a, b         enginetest.StoredLog
+	queue, group string
+	unordered    bool
 }
 
+// openPair opens new brokers, with the queue "q" and the group "g".
 func openPair(t *testing.T) *pair {
 	t.Parallel()
 	db := storetest.Isolated(t)
-	return &pair{T: t, a: enginetest.OpenStoredLog(t, db), b: enginetest.OpenStoredLog(t, storetest.Open(t, db))}
+	return &pair{T: t, a: enginetest.OpenStoredLog(t, db), b: enginetest.OpenStoredLog(t, storetest.Open(t, db)), queue: "q", group: "g"}
 }
 
-// forEachPair runs a test with each kind of HTTP group. change is at a, or at the other broker.
+// renamed returns the same brokers for a subtest, with a new queue and a new group.
+func (p *pair) renamed(t *testing.T) *pair {
+	n := topicCount.Add(1)
+	sub := &pair{T: t, a: p.a, b: p.b, queue: fmt.Sprint("q", n), group: fmt.Sprint("g", n)}
+	sub.a.T, sub.b.T = t, t
+	return sub
+}
+
+// forEachPair runs a test with each kind of HTTP group, each time on new brokers. change is at a, or at the other broker.
 func forEachPair(t *testing.T, test func(p *pair, change enginetest.StoredLog)) {
 	t.Parallel()
+	runVariants(t, openPair, test)
+}
+
+// onOnePair is forEachPair for a test that touches only its own queue and group, so that its runs can share the brokers.
+func onOnePair(t *testing.T, test func(p *pair, change enginetest.StoredLog)) {
+	runVariants(t, openPair(t).renamed, test)
+}
+
+func runVariants(t *testing.T, open func(*testing.T) *pair, test func(p *pair, change enginetest.StoredLog)) {
 	for _, kind := range []string{"ordered", "unordered"} {
 		for _, at := range []string{"same broker", "other broker"} {
 			t.Run(kind+"/"+at, func(t *testing.T) {
-				p := openPair(t)
+				p := open(t)
 				p.unordered = kind == "unordered"
 				test(p, map[string]enginetest.StoredLog{"same broker": p.a, "other broker": p.b}[at])
 			})
@@ -54,13 +73,13 @@ func forEachPair(t *testing.T, test func(p *pair, change enginetest.StoredLog)) 
 func (p *pair) configure(at enginetest.StoredLog, patch queentype.OptionsPatch) {
 	p.Helper()
 	patch.Merge, patch.Order = true, new(queentype.OrderOf(p.unordered, false))
-	at.Must(enginetest.ErrorOf(at.Configure(p.Context(), "q", patch)))
+	at.Must(enginetest.ErrorOf(at.Configure(p.Context(), p.queue, patch)))
 }
 
 func (p *pair) push(at enginetest.StoredLog, partition string, ids ...string) {
 	p.Helper()
 	for _, id := range ids {
-		at.Must(at.Push(p.Context(), []queentype.Message{enginetest.Msg("q", partition, id, "1")})[0].Err)
+		at.Must(at.Push(p.Context(), []queentype.Message{enginetest.Msg(p.queue, partition, id, "1")})[0].Err)
 	}
 }
 
@@ -79,10 +98,10 @@ func (p *pair) take(r queentype.PopRequest, want string) {
 	p.Helper()
 	r.Batch, r.Partitions, r.AutoAck = 100, 10, true
 	if r.Namespace == "" {
-		r.Queue = "q"
+		r.Queue = p.queue
 	}
 	if r.Group == "" {
-		r.Group = "g"
+		r.Group = p.group
 	}
 	if got := idsOf(popAll(p.T, p.a.Broker, r)); got != want {
 		p.Fatalf("group %s popped %q, want %q", r.Group, got, want)
@@ -91,25 +110,25 @@ func (p *pair) take(r queentype.PopRequest, want string) {
 
 func (p *pair) complete(at enginetest.StoredLog, batch queentype.Popped, id string) error {
 	return at.Ack(p.Context(), []queentype.Ack{{
-		TransactionID: []byte(id), PartitionID: batch.PartitionID, LeaseID: batch.LeaseID, Group: "g", Status: queentype.AckCompleted,
+		TransactionID: []byte(id), PartitionID: batch.PartitionID, LeaseID: batch.LeaseID, Group: p.group, Status: queentype.AckCompleted,
 	}})[0].Err
 }
 
 func (p *pair) seek(at enginetest.StoredLog, to queentype.SeekTo) {
 	p.Helper()
-	at.Must(enginetest.ErrorOf(at.Seek(p.Context(), "g", "q", "", to)))
+	at.Must(enginetest.ErrorOf(at.Seek(p.Context(), p.group, p.queue, "", to)))
 }
 
 func (p *pair) deleteGroup(at enginetest.StoredLog) {
 	p.Helper()
-	at.Must(at.DeleteGroupOffsets(p.Context(), queentype.GroupDeletion{Group: "g", Queue: "q"}))
+	at.Must(at.DeleteGroupOffsets(p.Context(), queentype.GroupDeletion{Group: p.group, Queue: p.queue}))
 }
 
 // waitForNew starts a pop for new messages at broker a, and returns once it waits.
 func (p *pair) waitForNew() (result func() string) {
 	got := make(chan string, 1)
 	go func() {
-		batches, err := p.a.Pop(p.Context(), queentype.PopRequest{Queue: "q", Group: "g", Batch: 100, FromEnd: true, AutoAck: true, Wait: time.Minute})
+		batches, err := p.a.Pop(p.Context(), queentype.PopRequest{Queue: p.queue, Group: p.group, Batch: 100, FromEnd: true, AutoAck: true, Wait: time.Minute})
 		got <- strings.TrimSuffix(fmt.Sprint(idsOf(batches), " ", err), " <nil>")
 	}()
 	for waiting := false; !waiting && len(got) == 0; runtime.Gosched() {
@@ -125,10 +144,10 @@ func (p *pair) waitForNew() (result func() string) {
 var newOnly = queentype.PopRequest{FromEnd: true}
 
 func TestAResentAckDoesNotSettleALaterCopyOfItsID(t *testing.T) {
-	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
+	onOnePair(t, func(p *pair, change enginetest.StoredLog) {
 		p.configure(p.a, queentype.OptionsPatch{DedupWindowSeconds: new(0)})
 		p.push(p.a, "p", "x", "y", "x")
-		batch := enginetest.PopBatch(p.T, p.a.Broker, queentype.PopRequest{Queue: "q", Group: "g", Batch: 2})
+		batch := enginetest.PopBatch(p.T, p.a.Broker, queentype.PopRequest{Queue: p.queue, Group: p.group, Batch: 2})
 		p.a.Must(p.complete(p.a, batch, "x"))
 		withoutLease := queentype.Popped{PartitionID: batch.PartitionID}
 		_ = p.complete(change, batch, "x") // a repeat may succeed or not
@@ -140,19 +159,19 @@ func TestAResentAckDoesNotSettleALaterCopyOfItsID(t *testing.T) {
 }
 
 func TestAnAckOutsideItsLeaseIsRefused(t *testing.T) {
-	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
+	onOnePair(t, func(p *pair, change enginetest.StoredLog) {
 		p.configure(p.a, queentype.OptionsPatch{})
 		p.push(p.a, "p", "a", "b", "c")
-		batch := enginetest.PopBatch(p.T, p.a.Broker, queentype.PopRequest{Queue: "q", Group: "g", Batch: 1})
+		batch := enginetest.PopBatch(p.T, p.a.Broker, queentype.PopRequest{Queue: p.queue, Group: p.group, Batch: 1})
 		ack := func(id string) queentype.Ack {
-			return queentype.Ack{TransactionID: []byte(id), PartitionID: batch.PartitionID, LeaseID: batch.LeaseID, Group: "g", Status: queentype.AckCompleted}
+			return queentype.Ack{TransactionID: []byte(id), PartitionID: batch.PartitionID, LeaseID: batch.LeaseID, Group: p.group, Status: queentype.AckCompleted}
 		}
 		if got := enginetest.Transact(p, change.Broker, queentype.Transaction{Operations: []queentype.Operation{{Ack: new(ack("c"))}}}); got.Reason != queentype.RollbackAckRejected {
 			p.Errorf("in a transaction: %+v, want a rollback", got)
 		}
 		// A broker that resolves ids wrongly must not get past SQL either.
 		beyond := store.CursorAck{
-			Group: "g", Partition: batch.PartitionID, Lease: batch.LeaseID, Offsets: []int64{0, 1}, Outcomes: make([]store.Outcome, 2), FromConsumer: true,
+			Group: p.group, Partition: batch.PartitionID, Lease: batch.LeaseID, Offsets: []int64{0, 1}, Outcomes: make([]store.Outcome, 2), FromConsumer: true,
 		}
 		general, err := change.DB.Ack(p.Context(), uuid.New(), []store.CursorAck{beyond})
 		p.a.Must(err)
@@ -169,12 +188,12 @@ func TestAnAckOutsideItsLeaseIsRefused(t *testing.T) {
 }
 
 func TestADeletedGroupStartsWhereItsNextPopAsks(t *testing.T) {
-	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
+	onOnePair(t, func(p *pair, change enginetest.StoredLog) {
 		p.configure(p.a, queentype.OptionsPatch{})
 		for _, kind := range []*bool{nil, new(!p.unordered)} {
 			id := fmt.Sprint(kind != nil)
 			p.push(p.a, "p", "old-"+id)
-			popAll(p.T, p.a.Broker, queentype.PopRequest{Queue: "q", Group: "g", Batch: 100, Ordered: kind, AutoAck: true})
+			popAll(p.T, p.a.Broker, queentype.PopRequest{Queue: p.queue, Group: p.group, Batch: 100, Ordered: kind, AutoAck: true})
 			p.take(queentype.PopRequest{FromEnd: true, Ordered: kind}, "")
 			p.deleteGroup(change)
 			p.take(queentype.PopRequest{FromEnd: true, Ordered: kind}, "")
@@ -187,7 +206,7 @@ func TestADeletedGroupStartsWhereItsNextPopAsks(t *testing.T) {
 }
 
 func TestAWaitingPopGetsTheFirstMessageAfterADeletion(t *testing.T) {
-	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
+	onOnePair(t, func(p *pair, change enginetest.StoredLog) {
 		p.configure(p.a, queentype.OptionsPatch{})
 		p.push(p.a, "p", "old")
 		result := p.waitForNew()
@@ -196,31 +215,31 @@ func TestAWaitingPopGetsTheFirstMessageAfterADeletion(t *testing.T) {
 		p.a.Want(result(), "after the group")
 
 		result = p.waitForNew()
-		change.Must(enginetest.ErrorOf(change.DeleteQueue(p.Context(), queentype.QueueRef{Name: "q"})))
+		change.Must(enginetest.ErrorOf(change.DeleteQueue(p.Context(), queentype.QueueRef{Name: p.queue})))
 		p.push(change, "p", "after the queue")
 		p.a.Want(result(), "after the queue")
 	})
 }
 
 func TestAGroupThatASeekCreatedGetsNewPartitions(t *testing.T) {
-	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
+	onOnePair(t, func(p *pair, change enginetest.StoredLog) {
 		p.configure(p.a, queentype.OptionsPatch{})
 		p.push(p.a, "p", "old")
 		p.seek(change, queentype.SeekTo{End: true})
 		p.push(p.a, "later", "1")
-		p.a.Want(enginetest.DepthOf(p.T, p.a.Broker, "q", new("g")), " p=0 later=1")
+		p.a.Want(enginetest.DepthOf(p.T, p.a.Broker, p.queue, new(p.group)), " p=0 later=1")
 		if !p.unordered && change == p.b {
-			p.a.Exec(`DELETE FROM subscriptions`) // as 0.3.0 left it
+			p.a.Exec(`DELETE FROM subscriptions WHERE group_name = $1`, p.group) // as 0.3.0 left it
 		}
 		p.take(newOnly, "1")
 	})
 }
 
 func TestAGroupIsNewInARecreatedQueue(t *testing.T) {
-	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
+	onOnePair(t, func(p *pair, change enginetest.StoredLog) {
 		p.configure(p.a, queentype.OptionsPatch{})
 		p.take(newOnly, "")
-		change.Must(enginetest.ErrorOf(change.DeleteQueue(p.Context(), queentype.QueueRef{Name: "q"})))
+		change.Must(enginetest.ErrorOf(change.DeleteQueue(p.Context(), queentype.QueueRef{Name: p.queue})))
 		p.configure(change, queentype.OptionsPatch{})
 		p.push(change, "p", "old")
 		p.take(newOnly, "")
@@ -230,55 +249,60 @@ func TestAGroupIsNewInARecreatedQueue(t *testing.T) {
 }
 
 func TestAPopForNewMessagesGetsTheFirstOnesOfALaterQueue(t *testing.T) {
-	t.Parallel()
-	for name, r := range map[string]queentype.PopRequest{
-		"by name":  {Queue: "q", Group: "g", FromEnd: true},
-		"by label": {Namespace: "n", Group: "g", FromEnd: true},
-	} {
-		run := func(what, want string, meanwhile func(*pair)) {
+	brokers := openPair(t)
+	run := func(what, want string, meanwhile func(*pair, queentype.PopRequest)) {
+		for _, name := range []string{"by name", "by label"} {
 			t.Run(name+"/"+what, func(t *testing.T) {
-				p := openPair(t)
+				p := brokers.renamed(t)
+				namespace := "of-" + p.queue
+				r := queentype.PopRequest{Queue: p.queue, Group: p.group, FromEnd: true}
+				if name == "by label" {
+					r.Queue, r.Namespace = "", namespace
+				}
 				popAll(t, p.b.Broker, r)
-				meanwhile(p)
-				p.configure(p.a, queentype.OptionsPatch{Namespace: new("n")})
+				meanwhile(p, r)
+				p.configure(p.a, queentype.OptionsPatch{Namespace: &namespace})
 				p.push(p.a, "p", "1")
 				p.take(r, want)
 				p.deleteGroup(p.b)
 				p.take(r, "")
 			})
 		}
-		run("at any broker", "1", func(*pair) {})
-		run("renewed", "1", func(p *pair) {
-			storetest.NewClock(p.T, p.a.DB).Advance(7 * 24 * time.Hour)
-			popAll(p.T, p.b.Broker, r)
-			p.a.Want(p.a.Count(`pending_subscriptions WHERE expires_at > now() + interval '7 days'`), 1)
-		})
-		run("expired", "", func(p *pair) { storetest.NewClock(p.T, p.a.DB).Advance(9 * 24 * time.Hour) })
-		run("deleted", "", func(p *pair) { p.a.Must(p.a.DeleteGroupOffsets(p.Context(), queentype.GroupDeletion{Group: "g"})) })
 	}
+	run("at any broker", "1", func(*pair, queentype.PopRequest) {})
+	run("deleted", "", func(p *pair, _ queentype.PopRequest) {
+		p.a.Must(p.a.DeleteGroupOffsets(p.Context(), queentype.GroupDeletion{Group: p.group}))
+	})
+	run("renewed", "1", func(p *pair, r queentype.PopRequest) {
+		storetest.NewClock(p.T, p.a.DB).Advance(7 * 24 * time.Hour)
+		popAll(p.T, p.b.Broker, r)
+		p.a.Want(p.a.Count(`pending_subscriptions WHERE group_name = '`+p.group+`' AND expires_at > now() + interval '7 days'`), 1)
+	})
+	run("expired", "", func(p *pair, _ queentype.PopRequest) { storetest.NewClock(p.T, p.a.DB).Advance(9 * 24 * time.Hour) })
 }
 
 func TestASeekResetsFailureCounts(t *testing.T) {
-	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
+	onOnePair(t, func(p *pair, change enginetest.StoredLog) {
 		p.configure(p.a, queentype.OptionsPatch{RetryLimit: new(1)})
 		p.push(p.a, "p", "1")
 		for range 2 {
-			enginetest.AckAll(p.T, p.a.Broker, enginetest.PopBatch(p.T, p.a.Broker, queentype.PopRequest{Queue: "q", Group: "g"}), queentype.AckFailed)
+			enginetest.AckAll(p.T, p.a.Broker, enginetest.PopBatch(p.T, p.a.Broker, queentype.PopRequest{Queue: p.queue, Group: p.group}), queentype.AckFailed)
 			p.seek(change, queentype.SeekTo{Start: true})
 		}
 		p.a.Want(p.a.Count("dead_letters"), 0)
 	})
 }
 
+// Retention visits all queues, so each run needs a database of its own.
 func TestRetentionRespectsASeekAfterItHasChosen(t *testing.T) {
 	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
-		p.configure(p.a, queentype.OptionsPatch{DeleteCompleted: new(true), WorkerGroups: &[]string{"g"}})
+		p.configure(p.a, queentype.OptionsPatch{DeleteCompleted: new(true), WorkerGroups: &[]string{p.group}})
 		p.push(p.a, "p", "1", "2")
 		p.take(queentype.PopRequest{}, "1 2")
 		var sought atomic.Bool
 		sweeper := enginetest.OpenStoredLog(p.T, storetest.Intercept(p.T, p.a.DB, func(request []byte) bool {
 			if enginetest.ChoosesRetention(request) && sought.CompareAndSwap(false, true) {
-				if got, err := change.Seek(context.Background(), "g", "q", "", queentype.SeekTo{Start: true}); err != nil || got[0].Offset != 0 {
+				if got, err := change.Seek(context.Background(), p.group, p.queue, "", queentype.SeekTo{Start: true}); err != nil || got[0].Offset != 0 {
 					p.Errorf("seek: %+v, %v", got, err)
 				}
 			}
@@ -290,7 +314,7 @@ func TestRetentionRespectsASeekAfterItHasChosen(t *testing.T) {
 }
 
 func TestAWaitingPopDoesNotRepeatWhatItsDeletedGroupHasCompleted(t *testing.T) {
-	forEachPair(t, func(p *pair, change enginetest.StoredLog) {
+	onOnePair(t, func(p *pair, change enginetest.StoredLog) {
 		p.configure(p.a, queentype.OptionsPatch{})
 		p.push(p.a, "p", "old")
 		result := p.waitForNew()
@@ -298,7 +322,7 @@ func TestAWaitingPopDoesNotRepeatWhatItsDeletedGroupHasCompleted(t *testing.T) {
 		unlock := sync.OnceFunc(p.a.ReadySet.Unlock)
 		defer unlock()
 		p.push(p.b, "p", "completed")
-		p.a.Want(idsOf(popAll(p.T, p.b.Broker, queentype.PopRequest{Queue: "q", Group: "g", AutoAck: true})), "completed")
+		p.a.Want(idsOf(popAll(p.T, p.b.Broker, queentype.PopRequest{Queue: p.queue, Group: p.group, AutoAck: true})), "completed")
 		p.deleteGroup(p.b)
 		unlock()
 		p.push(change, "p", "new")
@@ -308,7 +332,7 @@ func TestAWaitingPopDoesNotRepeatWhatItsDeletedGroupHasCompleted(t *testing.T) {
 
 func TestDeletingAGroupFromOneQueueKeepsItsStartInOthers(t *testing.T) {
 	p := openPair(t)
-	r := queentype.PopRequest{Namespace: "n", Group: "g", FromEnd: true}
+	r := queentype.PopRequest{Namespace: "n", Group: p.group, FromEnd: true}
 	p.take(r, "")
 	p.configure(p.a, queentype.OptionsPatch{Namespace: new("n")})
 	p.push(p.a, "p", "completed")
@@ -322,7 +346,7 @@ func TestDeletingAGroupFromOneQueueKeepsItsStartInOthers(t *testing.T) {
 
 func TestBusyPopsByLabelCheckTheirOtherQueuesOnlyAtIntervals(t *testing.T) {
 	p := openPair(t)
-	r := queentype.PopRequest{Namespace: "n", Group: "g", Batch: 1, AutoAck: true}
+	r := queentype.PopRequest{Namespace: "n", Group: p.group, Batch: 1, AutoAck: true}
 	p.a.ReadySet.DisableBackgroundScans() // they check the subscriptions too
 	p.configure(p.a, queentype.OptionsPatch{Namespace: new("n")})
 	p.push(p.a, "p", "1", "2", "3", "4")

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math"
 	"testing"
-	"time"
 
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/queentype"
@@ -66,81 +65,6 @@ func TestFailedAutoAckReleasesItsLease(t *testing.T) {
 	}
 	if got := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Batch: 3, AutoAck: true}); formatPopped([]queentype.Popped{got}) != " q/a:012" {
 		t.Errorf("popped%s, want all three", formatPopped([]queentype.Popped{got}))
-	}
-}
-
-func TestPopLeasesAndRedelivers(t *testing.T) {
-	t.Parallel()
-	e := enginetest.Open(t, storetest.Isolated(t))
-	for i := range 4 {
-		enginetest.PushOne(t, e, "q", fmt.Sprint("id-", i))
-	}
-	first := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Batch: 3})
-	if len(first.Messages) != 3 {
-		t.Fatalf("%d messages, want 3", len(first.Messages))
-	}
-	if got := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Batch: 3}); len(got.Messages) != 0 {
-		t.Fatalf("%d messages while the partition is leased", len(got.Messages))
-	}
-	// Other groups are not affected.
-	if got := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Group: "g", Batch: 9, AutoAck: true}); len(got.Messages) != 4 {
-		t.Fatalf("%d messages for another group, want 4", len(got.Messages))
-	}
-	middle := queentype.Popped{Messages: first.Messages[1:2], PartitionID: first.PartitionID, LeaseID: first.LeaseID}
-	enginetest.AckAll(t, e, middle, queentype.AckCompleted)
-	enginetest.AckAll(t, e, queentype.Popped{Messages: first.Messages[:1], PartitionID: first.PartitionID, LeaseID: first.LeaseID}, queentype.AckRetry)
-	again := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Batch: 9})
-	var offsets []int64
-	for _, m := range again.Messages {
-		offsets = append(offsets, m.Offset)
-	}
-	if fmt.Sprint(offsets) != "[0 2 3]" {
-		t.Fatalf("redelivered %v, want all but the completed one", offsets)
-	}
-	late := e.Ack(t.Context(), []queentype.Ack{{TransactionID: []byte("id-2"), PartitionID: first.PartitionID, LeaseID: first.LeaseID, Status: queentype.AckCompleted}})
-	if !errors.Is(late[0].Err, queentype.ErrLeaseLost) {
-		t.Fatalf("late ack: %v, want lease lost", late[0].Err)
-	}
-	unknown := e.Ack(t.Context(), []queentype.Ack{{TransactionID: []byte("nobody"), PartitionID: first.PartitionID, LeaseID: again.LeaseID, Status: queentype.AckCompleted}})
-	if !errors.Is(unknown[0].Err, queentype.ErrUnresolvable) {
-		t.Fatalf("ack of an unknown id: %v, want unresolvable", unknown[0].Err)
-	}
-}
-
-func TestPopWaitsForTheQueueAndItsFirstMessage(t *testing.T) {
-	t.Parallel()
-	e := enginetest.Open(t, storetest.Isolated(t))
-	got := make(chan []queentype.Popped, 1)
-	go func() {
-		p, err := e.Pop(t.Context(), queentype.PopRequest{Queue: "q", Wait: time.Minute})
-		if err != nil {
-			t.Error(err)
-		}
-		got <- p
-	}()
-	enginetest.PushOne(t, e, "q", "a")
-	if p := <-got; len(p) != 1 || len(p[0].Messages) != 1 || string(p[0].Messages[0].TransactionID) != "a" {
-		t.Fatalf("%+v, want the message", p)
-	}
-}
-
-func TestKafkaAndHTTPShareCommittedOffsets(t *testing.T) {
-	t.Parallel()
-	e := enginetest.Open(t, storetest.Isolated(t))
-	for i := range 5 {
-		enginetest.PushOne(t, e, "q", fmt.Sprint("id-", i))
-	}
-	if _, err := e.CommitOffsets(t.Context(), "g", e.Coordinator("g").Fence, []queentype.Cursor{{Partition: enginetest.At("q", 0), Offset: 3, Epoch: -1}}); err != nil {
-		t.Fatal(err)
-	}
-	p := enginetest.PopBatch(t, e, queentype.PopRequest{Queue: "q", Group: "g", Batch: 1})
-	if len(p.Messages) != 1 || p.Messages[0].Offset != 3 {
-		t.Fatalf("%+v, want offset 3 after a Kafka commit of it", p.Messages)
-	}
-	enginetest.AckAll(t, e, p, queentype.AckCompleted)
-	c, err := e.FetchOffsets(t.Context(), "g", []queentype.PartitionRef{enginetest.At("q", 0)})
-	if err != nil || c[0].Offset != 4 {
-		t.Fatalf("%+v, %v; want 4 after the native ack", c, err)
 	}
 }
 

@@ -15,30 +15,30 @@ import (
 // counted is a group whose pops are described as id:deliveryCount/expiredLeases.
 type counted struct {
 	*testing.T
-	e    *enginetest.Broker
-	last queentype.Popped
+	e     *enginetest.Broker
+	queue string
+	last  queentype.Popped
 }
 
 // forEachKind runs a test for an ordered and an unordered group, on the messages a, b and c.
 func forEachKind(t *testing.T, maxDeliveries int, test func(*counted)) {
+	e := enginetest.Open(t, storetest.Isolated(t))
 	for name, ordered := range map[string]bool{"ordered": true, "unordered": false} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			e := enginetest.Open(t, storetest.Isolated(t))
-			if _, err := e.Configure(t.Context(), "q", queentype.OptionsPatch{Order: new(queentype.OrderOf(!ordered, false)), MaxDeliveries: &maxDeliveries, RetryDelayMs: new(int64(0))}); err != nil {
+			if _, err := e.Configure(t.Context(), name, queentype.OptionsPatch{Order: new(queentype.OrderOf(!ordered, false)), MaxDeliveries: &maxDeliveries, RetryDelayMs: new(int64(0))}); err != nil {
 				t.Fatal(err)
 			}
 			for _, id := range []string{"a", "b", "c"} {
-				enginetest.PushOne(t, e, "q", id)
+				enginetest.PushOne(t, e, name, id)
 			}
-			test(&counted{T: t, e: e})
+			test(&counted{T: t, e: e, queue: name})
 		})
 	}
 }
 
 func (c *counted) pop(want string) {
 	c.Helper()
-	c.last = enginetest.PopBatch(c.T, c.e, queentype.PopRequest{Queue: "q", Batch: 3, Lease: time.Hour, Wait: time.Minute})
+	c.last = enginetest.PopBatch(c.T, c.e, queentype.PopRequest{Queue: c.queue, Batch: 3, Lease: time.Hour, Wait: time.Minute})
 	got := ""
 	for _, m := range c.last.Messages {
 		got += fmt.Sprintf(" %s:%d/%d", m.TransactionID, m.DeliveryCount, m.ExpiredLeases)
@@ -120,7 +120,7 @@ func TestPopsCountTheLeasesThatExpiredInARow(t *testing.T) {
 		c.ack(nil, queentype.AckCompleted, queentype.AckCompleted)
 		c.pop("a:5/0")
 		c.expire()
-		if _, err := c.e.Seek(c.Context(), "", "q", "", queentype.SeekTo{Start: true}); err != nil {
+		if _, err := c.e.Seek(c.Context(), "", c.queue, "", queentype.SeekTo{Start: true}); err != nil {
 			c.Fatal(err)
 		}
 		c.pop("a:1/0 b:1/0 c:1/0")

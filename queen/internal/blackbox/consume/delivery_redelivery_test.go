@@ -175,8 +175,8 @@ func TestOnlyTheDeadLetteredMessageIsReportedDead(t *testing.T) {
 	t.Parallel()
 	w := newWorker(t, queentype.OptionsPatch{}, "AB")
 	acks := acksFor(w.pop(2, "A1 B1"), "AB", queentype.AckCompleted)
-	acks[1].Status = queentype.AckDead
-	if got := w.engine.Ack(t.Context(), acks); got[0].Dead || !got[1].Dead {
+	acks[1].Status, acks[1].Reason = queentype.AckDead, "a\x00b\xff" // PostgreSQL refuses these bytes in a text
+	if got := w.engine.Ack(t.Context(), acks); got[0].Dead || !got[1].Dead || got[1].Err != nil {
 		t.Errorf("%+v, want only the second dead", got)
 	}
 }

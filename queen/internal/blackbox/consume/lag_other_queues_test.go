@@ -26,10 +26,10 @@ func TestReportsOnOneQueueReadNoOtherQueue(t *testing.T) {
 		"depth":       func() error { _, _, err := e.Depth(ctx, "one", nil, 0, 0); return err },
 		"group depth": func() error { _, _, err := e.Depth(ctx, "one", new("g"), 0, 0); return err },
 	}
-	// cost returns the fewest bytes of several runs, because background tasks also read.
-	cost := func(report func() error) int64 {
+	// cost returns the fewest bytes of several runs, because background tasks also read. It stops at a run within limit.
+	cost := func(report func() error, limit int64) int64 {
 		least := int64(1 << 62)
-		for range 5 {
+		for run := 0; run < 5 && least > limit; run++ {
 			e.Exec(`WITH c AS (UPDATE cluster SET catalog_version = catalog_version + 1 RETURNING catalog_version)
 				UPDATE queues SET version = c.catalog_version FROM c WHERE name <> 'one'`)
 			e.Must(e.Sync(ctx))
@@ -41,13 +41,13 @@ func TestReportsOnOneQueueReadNoOtherQueue(t *testing.T) {
 	}
 	alone := map[string]int64{}
 	for name, report := range reports {
-		alone[name] = cost(report)
+		alone[name] = cost(report, 0)
 	}
 	e.Exec(`SELECT partitions_ensure('q' || n, '{a}') FROM generate_series(1, $1::integer) n`, others)
 	e.Exec(`INSERT INTO subscriptions (queue_id, group_name, kind, key_order, paused_at) SELECT id, 'other', 'unordered', true, now() FROM queues WHERE name <> 'one'`)
 	for name, report := range reports {
-		got := cost(report)
-		if got > alone[name]+10*others {
+		limit := alone[name] + 10*others
+		if got := cost(report, limit); got > limit {
 			t.Errorf("%s reads %d bytes beside %d other queues, and %d alone", name, got, others, alone[name])
 		}
 	}
