@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"io"
 	"runtime"
+	"slices"
 	"testing"
 	"time"
 
@@ -120,7 +121,7 @@ func TestDecodingStaysWithinDecodeFactor(t *testing.T) {
 			continue // walked first
 		}
 		worst := int64(0)
-		for _, version := range []int16{a.min, (a.min + a.max) / 2, a.max} {
+		for _, version := range slices.Compact([]int16{a.min, (a.min + a.max) / 2, a.max}) {
 			req := kmsg.RequestForKey(a.key)
 			req.SetVersion(version)
 			empty := req.AppendTo(nil)

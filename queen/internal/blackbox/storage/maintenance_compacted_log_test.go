@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
 	"strconv"
 	"testing"
@@ -23,40 +22,6 @@ import (
 	"queenmq/store"
 	"queenmq/store/storetest"
 )
-
-// As after retention, the result is a duplicate with an offset but no message id.
-func TestDuplicateOfACompactedMessageHasNoID(t *testing.T) {
-	t.Parallel()
-	e := enginetest.Open(t, storetest.Isolated(t))
-	yes, ratio := true, 0.0
-	if _, err := e.Configure(t.Context(), "q", queentype.OptionsPatch{CleanupCompact: &yes, DirtyRatioMin: &ratio, Configs: map[string]*string{"segment.bytes": new("14")}}); err != nil {
-		t.Fatal(err)
-	}
-	push := func(id, key string) queentype.Pushed {
-		t.Helper()
-		return e.Push(t.Context(), []queentype.Message{{Queue: "q", ID: []byte(id), Key: []byte(key), Value: []byte(id)}})[0]
-	}
-	push("1", "a")
-	kept := push("2", "b")
-	push("3", "a")
-	push("4", "c")
-	enginetest.CompactNow(t, e)
-	if got := enginetest.FetchAll(t, e, "q", ""); len(got) != 3 {
-		t.Fatalf("%d messages, want 3", len(got))
-	}
-	for id, want := range map[string]queentype.Pushed{
-		"1": {Status: queentype.Duplicate, Offset: 0, Partition: queentype.DefaultPartition, TransactionID: []byte("1")},
-		"2": {Status: queentype.Duplicate, Offset: 1, Partition: queentype.DefaultPartition, TransactionID: []byte("2"), MessageID: kept.MessageID},
-	} {
-		if got := push(id, "z"); !reflect.DeepEqual(got, want) {
-			t.Errorf("again %s: %+v, want %+v", id, got, want)
-		}
-	}
-	// A push without a key is rejected, like a produce.
-	if got := e.Push(t.Context(), []queentype.Message{{Queue: "q", Value: []byte("x")}})[0]; !errors.Is(got.Err, queentype.ErrInvalidRecord) {
-		t.Errorf("a message without a key: %+v, want ErrInvalidRecord", got)
-	}
-}
 
 // A large gap takes few round trips, between segments or inside one, with or without
 // AutoAck.

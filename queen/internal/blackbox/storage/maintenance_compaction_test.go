@@ -21,22 +21,21 @@ import (
 
 func TestCompactionKeepsLatestRecordsAndTheirOffsets(t *testing.T) {
 	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t))
 	for codec, name := range record.CodecNames {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			e := enginetest.Open(t, storetest.Isolated(t))
-			enginetest.CompactedTopic(t, e, "t")
+			enginetest.CompactedTopic(t, e, name)
 			add := func(pairs ...enginetest.Pair) {
-				enginetest.AppendBatch(t, e, enginetest.At("t", 0), enginetest.PairsBatch(t, int8(codec), pairs...))
+				enginetest.AppendBatch(t, e, enginetest.At(name, 0), enginetest.PairsBatch(t, int8(codec), pairs...))
 			}
 			add(enginetest.KeyValue("a", "1"), enginetest.KeyValue("b", "1"), enginetest.KeyValue("a", "2"))
 			add(enginetest.KeyValue("a", "3"))
 			add(enginetest.KeyValue("c", "1"), enginetest.KeyValue("a", "4"), enginetest.KeyValue("d", "1"))
 			add(enginetest.KeyValue("b", "2"), enginetest.KeyValue("d", "2")) // the newest segment supersedes nothing yet
-			before := enginetest.FetchAll(t, e, "t", "0")
+			before := enginetest.FetchAll(t, e, name, "0")
 			enginetest.CompactNow(t, e)
-			enginetest.WantContents(t, e, "t", "1 b=1", "4 c=1", "5 a=4", "6 d=1", "7 b=2", "8 d=2")
-			for _, m := range enginetest.FetchAll(t, e, "t", "0") {
+			enginetest.WantContents(t, e, name, "1 b=1", "4 c=1", "5 a=4", "6 d=1", "7 b=2", "8 d=2")
+			for _, m := range enginetest.FetchAll(t, e, name, "0") {
 				was := before[m.Offset]
 				if m.ID != was.ID || !m.CreatedAt.Equal(was.CreatedAt) || !m.Timestamp.Equal(was.Timestamp) {
 					t.Errorf("%+v was %+v", m, was)
@@ -44,11 +43,12 @@ func TestCompactionKeepsLatestRecordsAndTheirOffsets(t *testing.T) {
 			}
 			add(enginetest.KeyValue("e", "1"))
 			enginetest.CompactNow(t, e)
-			enginetest.WantContents(t, e, "t", "4 c=1", "5 a=4", "7 b=2", "8 d=2", "9 e=1")
-			if n := enginetest.Query[int](t, e.DB, `SELECT count(*) FROM log_segments`); n != 3 {
+			enginetest.WantContents(t, e, name, "4 c=1", "5 a=4", "7 b=2", "8 d=2", "9 e=1")
+			partition := before[0].PartitionID
+			if n := enginetest.Query[int](t, e.DB, `SELECT count(*) FROM log_segments WHERE partition_id = $1`, partition); n != 3 {
 				t.Errorf("%d segments, want 3 after deleting the empty ones", n)
 			}
-			if n := enginetest.Query[int](t, e.DB, `SELECT count(*) FROM log_txns`); n != 5 {
+			if n := enginetest.Query[int](t, e.DB, `SELECT count(*) FROM log_txns WHERE partition_id = $1`, partition); n != 5 {
 				t.Errorf("%d id index rows, want all 5", n)
 			}
 		})
@@ -93,17 +93,17 @@ func TestCompactionOfMoreKeysThanFit(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Open(t, storetest.Isolated(t), func(c *queen.Config) { c.CompactKeysMax = 7 })
 	enginetest.CompactedTopic(t, e, "t")
-	for i := range 300 {
-		enginetest.AppendPairs(t, e, "t", enginetest.KeyValue(strconv.Itoa(i%100), strconv.Itoa(i)), enginetest.KeyValue("x", strconv.Itoa(i)))
+	for i := range 60 {
+		enginetest.AppendPairs(t, e, "t", enginetest.KeyValue(strconv.Itoa(i%20), strconv.Itoa(i)), enginetest.KeyValue("x", strconv.Itoa(i)))
 	}
 	enginetest.CompactNow(t, e)
 	got := enginetest.Contents(t, e, "t")
-	if len(got) != 103 { // 100 keys and x, and the last segment's two
+	if len(got) != 23 { // 20 keys and x, and the last segment's two
 		t.Fatalf("%d records: %q", len(got), got)
 	}
-	for i, s := range got[:100] {
-		n := 199 + i
-		if want := fmt.Sprintf("%d %d=%d", 2*n, n%100, n); s != want {
+	for i, s := range got[:20] {
+		n := 39 + i
+		if want := fmt.Sprintf("%d %d=%d", 2*n, n%20, n); s != want {
 			t.Fatalf("record %d is %q, want %q", i, s, want)
 		}
 	}

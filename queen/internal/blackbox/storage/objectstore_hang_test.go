@@ -149,25 +149,28 @@ func TestSlowObjectsAreDownloadedOnce(t *testing.T) {
 func TestTimeLookupReservesTheMemoryOfItsSegment(t *testing.T) {
 	t.Parallel()
 	type batch struct{ records, size, age int64 }
-	for name, c := range map[string]struct {
+	cases := map[string]struct {
 		batches              []batch
 		start, offset, bytes int64
 	}{
-		"first segment":          {[]batch{{1, 1, 0}}, 0, 0, 1},
-		"partly deleted segment": {[]batch{{2, 1, 0}}, 1, 1, 2},
-		"small later segment":    {[]batch{{1, 1, 0}, {1, 50_000, 9000}, {1, 1, 0}}, 1, 2, 1},
-		"large later segment":    {[]batch{{1, 1, 0}, {1, 1, 9000}, {1, 100_000, 0}}, 1, 2, 100_000},
-	} {
+		"first-segment":          {[]batch{{1, 1, 0}}, 0, 0, 1},
+		"partly-deleted-segment": {[]batch{{2, 1, 0}}, 1, 1, 2},
+		"small-later-segment":    {[]batch{{1, 1, 0}, {1, 50_000, 9000}, {1, 1, 0}}, 1, 2, 1},
+		"large-later-segment":    {[]batch{{1, 1, 0}, {1, 1, 9000}, {1, 100_000, 0}}, 1, 2, 100_000},
+	}
+	w, now := openTiered(t, false), time.Now().UnixMilli()
+	for name, c := range cases {
+		partition := enginetest.At(name, 0)
+		enginetest.CreateTopic(t, w.Broker, name, 1)
+		for _, r := range c.batches {
+			at := func(b *kmsg.RecordBatch) { b.FirstTimestamp, b.MaxTimestamp = now-r.age, now-r.age }
+			values := slices.Repeat([][]byte{make([]byte, r.size)}, int(r.records))
+			enginetest.AppendBatch(t, w.Broker, partition, logtest.ValuesBatch(t, 0, at, values...))
+		}
+		w.Must(w.Truncate(t.Context(), []queentype.Truncation{{Partition: partition, Before: c.start}})[0].Err)
+	}
+	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			w, now, partition := openTiered(t, false), time.Now().UnixMilli(), enginetest.At("q", 0)
-			enginetest.CreateTopic(t, w.Broker, "q", 1)
-			for _, r := range c.batches {
-				at := func(b *kmsg.RecordBatch) { b.FirstTimestamp, b.MaxTimestamp = now-r.age, now-r.age }
-				values := slices.Repeat([][]byte{make([]byte, r.size)}, int(r.records))
-				enginetest.AppendBatch(t, w.Broker, partition, logtest.ValuesBatch(t, 0, at, values...))
-			}
-			w.Must(w.Truncate(t.Context(), []queentype.Truncation{{Partition: partition, Before: c.start}})[0].Err)
 			f := openOn(t, storetest.Open(t, w.DB), w.dir, false)
 			free := f.ResponseBudget.Left()
 			var reserved atomic.Int64 // during the last read
@@ -175,7 +178,7 @@ func TestTimeLookupReservesTheMemoryOfItsSegment(t *testing.T) {
 				reserved.Store(int64(free - f.ResponseBudget.Left()))
 				return nil
 			})))
-			got, err := f.Offsets(t.Context(), []queentype.OffsetQuery{{Partition: partition, Timestamp: now - 1000, CurrentEpoch: -1}})
+			got, err := f.Offsets(t.Context(), []queentype.OffsetQuery{{Partition: enginetest.At(name, 0), Timestamp: now - 1000, CurrentEpoch: -1}})
 			f.Must(err)
 			f.Must(got[0].Err)
 			f.Want(got[0].Offset, c.offset)

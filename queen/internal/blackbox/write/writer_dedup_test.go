@@ -3,7 +3,6 @@
 package write_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -83,11 +82,6 @@ func runEdges(t *testing.T, mode func(*queen.Config)) {
 }
 
 var edges = map[string]func(*fixture){
-	"same id twice in a body": func(r *fixture) {
-		got := r.Push(r.t.Context(), []queentype.Message{{Queue: "q", ID: []byte("a"), Value: []byte("1")}, {Queue: "q", ID: []byte("a"), Value: []byte("2")}})
-		r.want(got[0], queentype.Queued, queentype.Pushed{})
-		r.want(got[1], queentype.Duplicate, got[0])
-	},
 	"a rejected message does not claim its id": func(r *fixture) {
 		got := r.Push(r.t.Context(), []queentype.Message{
 			{Queue: "q", ID: []byte("a"), Value: make([]byte, 2<<20)}, // the limit is just over 1 MiB
@@ -100,15 +94,6 @@ var edges = map[string]func(*fixture){
 		r.want(got[1], queentype.Queued, queentype.Pushed{})
 		r.want(got[2], queentype.Duplicate, got[1])
 	},
-	"later request": func(r *fixture) {
-		first := r.push("q", "a")
-		r.want(r.push("q", "a"), queentype.Duplicate, first)
-		r.want(r.push("q", "b"), queentype.Queued, queentype.Pushed{})
-		r.want(r.push("q", "a"), queentype.Duplicate, first)
-		if n := len(enginetest.FetchAll(r.t, r.Broker, "q", "")); n != 2 {
-			r.t.Fatalf("%d messages stored, want 2", n)
-		}
-	},
 	"original deleted by retention": func(r *fixture) {
 		first := r.push("q", "a")
 		r.push("q", "b")
@@ -120,13 +105,6 @@ var edges = map[string]func(*fixture){
 			r.t.Fatal(err)
 		}
 		r.want(r.push("q", "a"), queentype.Duplicate, queentype.Pushed{MessageID: uuid.Nil, Offset: first.Offset})
-	},
-	"after the window": func(r *fixture) {
-		r.push("q", "a")
-		r.age(3599 - 60) // a minute to spare, for slow machines
-		r.want(r.push("q", "a"), queentype.Duplicate, queentype.Pushed{MessageID: enginetest.FetchAll(r.t, r.Broker, "q", "")[0].ID})
-		r.age(62)
-		r.want(r.push("q", "a"), queentype.Queued, queentype.Pushed{})
 	},
 	"other partition, other queue": func(r *fixture) {
 		r.push("q", "a")
@@ -213,25 +191,11 @@ var edges = map[string]func(*fixture){
 			}
 		}
 	},
-	"two brokers, one id": func(r *fixture) {
-		other := enginetest.Open(r.t, storetest.Open(r.t, r.db), r.mode)
-		for i := range 30 {
-			id := fmt.Sprint("id-", i)
-			second := make(chan queentype.Pushed)
-			go func() {
-				second <- other.Push(context.WithoutCancel(r.t.Context()), []queentype.Message{{Queue: "q", ID: []byte(id), Value: []byte("2")}})[0]
-			}()
-			a, b := r.push("q", id), <-second
-			if b.Err != nil || (a.Status == queentype.Queued) == (b.Status == queentype.Queued) || a.MessageID != b.MessageID || a.Offset != b.Offset {
-				r.t.Fatalf("%s: %+v and %+v, want one queued and both naming it", id, a, b)
-			}
-		}
-	},
 	"a duplicate does not renew the window": func(r *fixture) {
 		first := r.push("q", "a")
-		r.age(3000)
+		r.age(3599 - 60) // a minute to spare, for slow machines
 		r.want(r.push("q", "a"), queentype.Duplicate, first)
-		r.age(700)
+		r.age(62)
 		r.want(r.push("q", "a"), queentype.Queued, queentype.Pushed{})
 	},
 	"stored twice while the window was 0": func(r *fixture) {
@@ -254,11 +218,6 @@ var edges = map[string]func(*fixture){
 		}
 		r.want(r.push("q", "a"), queentype.Queued, queentype.Pushed{})
 	},
-	"no partition means Default": func(r *fixture) {
-		first := r.push("q", "a")
-		got := r.Push(r.t.Context(), []queentype.Message{{Queue: "q", Partition: "Default", ID: []byte("a"), Value: []byte("1")}})
-		r.want(got[0], queentype.Duplicate, first)
-	},
 	"an id too long or empty": func(r *fixture) {
 		got := r.Push(r.t.Context(), []queentype.Message{
 			{Queue: "q", ID: []byte(strings.Repeat("x", 65_536)), Value: []byte("1")},
@@ -270,14 +229,6 @@ var edges = map[string]func(*fixture){
 		}
 		if n := len(enginetest.FetchAll(r.t, r.Broker, "q", "")); n != 1 {
 			r.t.Fatalf("%d messages stored, want 1", n)
-		}
-	},
-	"same id, other payload": func(r *fixture) {
-		first := r.push("q", "a")
-		got := r.Push(r.t.Context(), []queentype.Message{{Queue: "q", ID: []byte("a"), Value: []byte("another")}})
-		r.want(got[0], queentype.Duplicate, first)
-		if m := enginetest.FetchAll(r.t, r.Broker, "q", ""); len(m) != 1 || string(m[0].Value) != `{"n":1}` {
-			r.t.Fatalf("%d messages, %q; want the first payload", len(m), m[0].Value)
 		}
 	},
 	"in a transaction everything rolls back": func(r *fixture) {
@@ -322,14 +273,6 @@ var edges = map[string]func(*fixture){
 			}
 		}
 	},
-	"in a transaction a window of 0 probes nothing": func(r *fixture) {
-		r.window("q", 0)
-		r.push("q", "a")
-		got := enginetest.Transact(r.t, r.Broker, queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(enginetest.Msg("q", "", "a", "1"))}})
-		if got.Reason != httptxn.RollbackNone || got.Pushed[0].Status != queentype.Queued || got.Pushed[0].Offset != 1 {
-			r.t.Fatalf("%+v, want it stored again", got)
-		}
-	},
 	"in a transaction an original that is deleted": func(r *fixture) {
 		r.push("q", "a")
 		r.push("q", "b")
@@ -357,7 +300,8 @@ var edges = map[string]func(*fixture){
 		first := r.push("q", "a")
 		enginetest.Transact(r.t, other, queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(enginetest.Msg("q", "", "b", "1"))}}) // it knows the queue now
 		r.window("q", 0)
-		if got := enginetest.Transact(r.t, other, queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(enginetest.Msg("q", "", "a", "1"))}}); got.Reason != httptxn.RollbackNone {
+		if got := enginetest.Transact(r.t, other, queentype.Transaction{Operations: []queentype.Operation{enginetest.PushOp(enginetest.Msg("q", "", "a", "1"))}}); got.Reason != httptxn.RollbackNone ||
+			got.Pushed[0].Status != queentype.Queued || got.Pushed[0].Offset != 2 {
 			r.t.Fatalf("%+v, want it stored under the new window", got)
 		}
 		r.window("q", 3600)

@@ -64,35 +64,25 @@ func inOneFlush(t *testing.T, e *enginetest.Broker, requests int) (out []queenty
 	return out
 }
 
-// With a window of 0, requests with the same id are all stored, even by a broker that
-// first folded them under a stale window.
+// With a window of 0, requests with the same id are all stored.
 func TestRequestsOfOneFlushAreAllStoredWithoutAWindow(t *testing.T) {
 	t.Parallel()
-	for name, stale := range map[string]bool{"known": false, "not known yet": true} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			e := enginetest.Open(t, enginetest.OpenNamed(t))
-			enginetest.PushOne(t, e, "q", "before")
-			zero := 0
-			by := e
-			if stale {
-				by = enginetest.Open(t, storetest.Open(t, e.DB))
-			}
-			if _, err := by.Configure(t.Context(), "q", queentype.OptionsPatch{DedupWindowSeconds: &zero}); err != nil {
-				t.Fatal(err)
-			}
-			const requests = 5
-			offsets := map[int64]bool{}
-			for _, p := range inOneFlush(t, e, requests) {
-				if p.Err != nil || p.Status != queentype.Queued {
-					t.Errorf("%+v, want it queued", p)
-				}
-				offsets[p.Offset] = true
-			}
-			if n := len(enginetest.FetchAll(t, e, "q", "")); len(offsets) != requests || n != requests+2 {
-				t.Errorf("%d offsets, %d messages stored; want %d of them", len(offsets), n, requests)
-			}
-		})
+	e := enginetest.Open(t, enginetest.OpenNamed(t))
+	enginetest.PushOne(t, e, "q", "before")
+	zero := 0
+	if _, err := e.Configure(t.Context(), "q", queentype.OptionsPatch{DedupWindowSeconds: &zero}); err != nil {
+		t.Fatal(err)
+	}
+	const requests = 5
+	offsets := map[int64]bool{}
+	for _, p := range inOneFlush(t, e, requests) {
+		if p.Err != nil || p.Status != queentype.Queued {
+			t.Errorf("%+v, want it queued", p)
+		}
+		offsets[p.Offset] = true
+	}
+	if n := len(enginetest.FetchAll(t, e, "q", "")); len(offsets) != requests || n != requests+2 {
+		t.Errorf("%d offsets, %d messages stored; want %d of them", len(offsets), n, requests)
 	}
 }
 

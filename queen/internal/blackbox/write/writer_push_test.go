@@ -27,12 +27,13 @@ func TestPushRetryIsADuplicateThatNamesTheOriginal(t *testing.T) {
 		t.Fatalf("first push: %+v, want queued at offset 0", first)
 	}
 	for name, other := range map[string]*enginetest.Broker{"same broker": e, "another broker": enginetest.Open(t, storetest.Open(t, db))} {
-		again := enginetest.PushOne(t, other, "payments", "order-1")
-		if again.Status != queentype.Duplicate || again.Offset != 0 || again.MessageID != first.MessageID {
+		// The retry has another payload, and names the partition that the first push left out.
+		again := other.Push(t.Context(), []queentype.Message{enginetest.Msg("payments", "Default", "order-1", "another")})[0]
+		if again.Err != nil || again.Status != queentype.Duplicate || again.Offset != 0 || again.MessageID != first.MessageID {
 			t.Fatalf("%s: %+v, want a duplicate of %+v", name, again, first)
 		}
 	}
-	if got := enginetest.FetchAll(t, e, "payments", ""); len(got) != 1 || got[0].ID != first.MessageID || string(got[0].TransactionID) != "order-1" {
+	if got := enginetest.FetchAll(t, e, "payments", ""); len(got) != 1 || got[0].ID != first.MessageID || string(got[0].TransactionID) != "order-1" || string(got[0].Value) != `{"n":1}` {
 		t.Fatalf("stored %+v, want the one message", got)
 	}
 }
@@ -113,35 +114,6 @@ func TestPushTheSameIDInOneFlushFollowsItsLeader(t *testing.T) {
 	}
 	if n := len(enginetest.FetchAll(t, e, "q", queentype.DefaultPartition)); n != 3 {
 		t.Errorf("%d messages stored, want 3", n)
-	}
-}
-
-func TestPushOfOldAndNewIDsKeepsOrderWithoutGaps(t *testing.T) {
-	t.Parallel()
-	e := enginetest.Open(t, storetest.Isolated(t))
-	old := enginetest.PushOne(t, e, "q", "id-3")
-	var msgs []queentype.Message
-	for i := range 6 {
-		msgs = append(msgs, queentype.Message{Queue: "q", ID: fmt.Appendf(nil, "id-%d", i), Value: []byte("x")})
-	}
-	got := e.Push(t.Context(), msgs)
-	next := int64(1)
-	for i, p := range got {
-		if i == 3 {
-			if p.Status != queentype.Duplicate || p.MessageID != old.MessageID || p.Offset != 0 {
-				t.Fatalf("id-3: %+v, want a duplicate of %+v", p, old)
-			}
-			continue
-		}
-		if p.Status != queentype.Queued || p.Offset != next {
-			t.Fatalf("id-%d: %+v, want queued at %d", i, p, next)
-		}
-		next++
-	}
-	for i, m := range enginetest.FetchAll(t, e, "q", "") {
-		if m.Offset != int64(i) {
-			t.Fatalf("message %d has offset %d", i, m.Offset)
-		}
 	}
 }
 

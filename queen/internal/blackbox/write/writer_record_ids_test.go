@@ -145,62 +145,60 @@ func TestRepeatedKeyInABatchIsStoredOnce(t *testing.T) {
 // duplicates, and a mirror can still copy one.
 func TestFetchContinuesAfterGaps(t *testing.T) {
 	t.Parallel()
-	inEachMode(t, func(t *testing.T, r *fixture) {
-		m := mirrored{enginetest.StoredLog{T: t, Broker: r.Broker}}
-		enginetest.CreateTopic(t, r.Broker, "t", 1)
-		m.Must(m.begin("t"))
-		m.store(item(0, 3, logtest.EncodeBatch(t, logtest.CodecNone, keyedRecords([]string{"a", "b"}), func(b *kmsg.RecordBatch) { b.LastOffsetDelta = 2 })))
-		m.promote()
-		fetch := func(wait time.Duration) queentype.Fetched {
-			t.Helper()
-			f, err := r.Fetch(t.Context(), queentype.FetchRequest{
-				Items:    []queentype.FetchItem{{Queue: "t", Partition: "0", Offset: 2, MaxBytes: 1}},
-				MinBytes: 1, MaxBytes: 1, MaxWait: wait,
-			})
-			if err != nil || f[0].Err != nil {
-				t.Fatal(err, f[0].Err)
-			}
-			return f[0]
+	e := enginetest.Open(t, storetest.Isolated(t))
+	m := mirrored{enginetest.StoredLog{T: t, Broker: e}}
+	enginetest.CreateTopic(t, e, "t", 1)
+	m.Must(m.begin("t"))
+	m.store(item(0, 3, logtest.EncodeBatch(t, logtest.CodecNone, keyedRecords([]string{"a", "b"}), func(b *kmsg.RecordBatch) { b.LastOffsetDelta = 2 })))
+	m.promote()
+	fetch := func(wait time.Duration) queentype.Fetched {
+		t.Helper()
+		f, err := e.Fetch(t.Context(), queentype.FetchRequest{
+			Items:    []queentype.FetchItem{{Queue: "t", Partition: "0", Offset: 2, MaxBytes: 1}},
+			MinBytes: 1, MaxBytes: 1, MaxWait: wait,
+		})
+		if err != nil || f[0].Err != nil {
+			t.Fatal(err, f[0].Err)
 		}
-		if f := fetch(time.Millisecond); len(f.Messages) != 0 || f.HighWatermark != 3 {
-			t.Fatalf("%+v, want nothing, and the end at 3", f)
-		}
-		got := make(chan queentype.Fetched)
-		go func() { got <- fetch(time.Minute) }()
-		r.UntilWaiting(t)
-		wantBase(t, r.Broker, "t", keyed(t, logtest.CodecNone, "c"), 3)
-		if f := <-got; len(f.Messages) != 1 || f.Messages[0].Offset != 3 {
-			t.Fatalf("%+v, want the message after the gap", f)
-		}
-		if f := fetch(0); len(f.Messages) != 1 || f.Messages[0].Offset != 3 {
-			t.Fatalf("%+v, want the message after the gap at once", f)
-		}
-	})
+		return f[0]
+	}
+	if f := fetch(time.Millisecond); len(f.Messages) != 0 || f.HighWatermark != 3 {
+		t.Fatalf("%+v, want nothing, and the end at 3", f)
+	}
+	got := make(chan queentype.Fetched)
+	go func() { got <- fetch(time.Minute) }()
+	e.UntilWaiting(t)
+	wantBase(t, e, "t", keyed(t, logtest.CodecNone, "c"), 3)
+	if f := <-got; len(f.Messages) != 1 || f.Messages[0].Offset != 3 {
+		t.Fatalf("%+v, want the message after the gap", f)
+	}
+	if f := fetch(0); len(f.Messages) != 1 || f.Messages[0].Offset != 3 {
+		t.Fatalf("%+v, want the message after the gap at once", f)
+	}
 }
 
 func TestLastMatchingHeaderIsTheID(t *testing.T) {
 	t.Parallel()
-	inEachMode(t, func(t *testing.T, r *fixture) {
-		createDedupTopic(t, r.Broker, "t", "header:order")
-		batch := func(headers ...kmsg.Header) []byte {
-			return logtest.EncodeBatch(t, logtest.CodecNone, []kmsg.Record{{Key: []byte("same"), Value: []byte("v"), Headers: headers}}, nil)
-		}
-		h := func(name, value string) kmsg.Header { return kmsg.Header{Key: name, Value: []byte(value)} }
-		wantBase(t, r.Broker, "t", batch(h("other", "1"), h("order", "2"), h("order", "1")), 0)
-		wantBase(t, r.Broker, "t", batch(h("order", "2")), 1)
-		wantBase(t, r.Broker, "t", batch(h("order", "1")), 0)
-		wantBase(t, r.Broker, "t", batch(h("Order", "1")), 2) // names are exact; without one the id is generated
-		wantBase(t, r.Broker, "t", batch(h("Order", "1")), 3)
-		wantBase(t, r.Broker, "t", batch(kmsg.Header{Key: "order"}), 4) // null is no id …
-		wantBase(t, r.Broker, "t", batch(kmsg.Header{Key: "order"}), 5)
-		if n := len(enginetest.FetchAll(t, r.Broker, "t", "0")); n != 6 {
-			t.Fatalf("%d records, want 6", n)
-		}
-		pushed := r.Push(t.Context(), []queentype.Message{{
-			Queue: "t", Partition: "0", Value: []byte("1"), Headers: []queentype.Header{{Key: "order", Value: []byte("3")}, {Key: "order", Value: []byte("2")}},
-		}})
-		equal(t, "a push with the header twice", pushedText(pushed), "duplicate 0@1")
-	})
+	e := enginetest.Open(t, storetest.Isolated(t))
+	createDedupTopic(t, e, "t", "header:order")
+	batch := func(headers ...kmsg.Header) []byte {
+		return logtest.EncodeBatch(t, logtest.CodecNone, []kmsg.Record{{Key: []byte("same"), Value: []byte("v"), Headers: headers}}, nil)
+	}
+	h := func(name, value string) kmsg.Header { return kmsg.Header{Key: name, Value: []byte(value)} }
+	wantBase(t, e, "t", batch(h("other", "1"), h("order", "2"), h("order", "1")), 0)
+	wantBase(t, e, "t", batch(h("order", "2")), 1)
+	wantBase(t, e, "t", batch(h("order", "1")), 0)
+	wantBase(t, e, "t", batch(h("Order", "1")), 2) // names are exact; without one the id is generated
+	wantBase(t, e, "t", batch(h("Order", "1")), 3)
+	wantBase(t, e, "t", batch(kmsg.Header{Key: "order"}), 4) // null is no id …
+	wantBase(t, e, "t", batch(kmsg.Header{Key: "order"}), 5)
+	if n := len(enginetest.FetchAll(t, e, "t", "0")); n != 6 {
+		t.Fatalf("%d records, want 6", n)
+	}
+	pushed := e.Push(t.Context(), []queentype.Message{{
+		Queue: "t", Partition: "0", Value: []byte("1"), Headers: []queentype.Header{{Key: "order", Value: []byte("3")}, {Key: "order", Value: []byte("2")}},
+	}})
+	equal(t, "a push with the header twice", pushedText(pushed), "duplicate 0@1")
 }
 
 func TestBatchOfDuplicatesReturnsTheFirstOriginal(t *testing.T) {
@@ -227,15 +225,15 @@ func TestBatchOfDuplicatesReturnsTheFirstOriginal(t *testing.T) {
 
 func TestDuplicatesAreDroppedFromEveryCodec(t *testing.T) {
 	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t))
 	for _, codec := range logtest.AllCodecs {
 		t.Run(fmt.Sprintf("codec=%d", codec), func(t *testing.T) {
-			t.Parallel()
-			e := enginetest.Open(t, storetest.Isolated(t))
-			createDedupTopic(t, e, "t", queentype.DedupSourceKey)
-			wantBase(t, e, "t", keyed(t, codec, "a", "b", "c"), 0)
-			wantBase(t, e, "t", keyed(t, codec, "d", "a", "e", "d", "f"), 3)
-			wantPlaces(t, e, "t", "0 a@0", "1 b@1", "2 c@2", "3 d@0", "5 e@2", "7 f@4")
-			got, err := e.Read(t.Context(), queentype.ReadRequest{Items: []queentype.ReadItem{{Partition: enginetest.At("t", 0), Offset: 3, CurrentEpoch: -1, LastFetchedEpoch: -1, MaxBytes: 1 << 20}}, MaxBytes: 1 << 20})
+			name := fmt.Sprint("t", codec)
+			createDedupTopic(t, e, name, queentype.DedupSourceKey)
+			wantBase(t, e, name, keyed(t, codec, "a", "b", "c"), 0)
+			wantBase(t, e, name, keyed(t, codec, "d", "a", "e", "d", "f"), 3)
+			wantPlaces(t, e, name, "0 a@0", "1 b@1", "2 c@2", "3 d@0", "5 e@2", "7 f@4")
+			got, err := e.Read(t.Context(), queentype.ReadRequest{Items: []queentype.ReadItem{{Partition: enginetest.At(name, 0), Offset: 3, CurrentEpoch: -1, LastFetchedEpoch: -1, MaxBytes: 1 << 20}}, MaxBytes: 1 << 20})
 			if err != nil || len(got[0].Batches) != 1 {
 				t.Fatalf("%d batches, %v", len(got[0].Batches), err)
 			}

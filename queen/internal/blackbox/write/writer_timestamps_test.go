@@ -3,6 +3,7 @@
 package write_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -16,16 +17,17 @@ import (
 
 func TestBrokerStampsBatchesOfALogAppendTimeTopic(t *testing.T) {
 	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t))
 	for _, codec := range logtest.AllCodecs {
-		e := enginetest.Open(t, storetest.Isolated(t))
-		createDedupTopic(t, e, "t", queentype.DedupSourceKey, func(o *queentype.QueueOptions) { o.LogAppendTime, o.TimestampAfterMaxMs = true, 0 })
+		name := fmt.Sprint("t", codec)
+		createDedupTopic(t, e, name, queentype.DedupSourceKey, func(o *queentype.QueueOptions) { o.LogAppendTime, o.TimestampAfterMaxMs = true, 0 })
 		start := time.Now().Add(-time.Millisecond)
-		got := enginetest.AppendBatch(t, e, enginetest.At("t", 0), keyed(t, codec, "a", "b"))
-		enginetest.AppendBatch(t, e, enginetest.At("t", 0), keyed(t, codec, "a", "c"))
+		got := enginetest.AppendBatch(t, e, enginetest.At(name, 0), keyed(t, codec, "a", "b"))
+		enginetest.AppendBatch(t, e, enginetest.At(name, 0), keyed(t, codec, "a", "c"))
 		if got.LogAppendTime.Before(start) || got.LogAppendTime.After(time.Now()) {
 			t.Fatalf("stamped %v, after %v", got.LogAppendTime, start)
 		}
-		read, err := e.Read(t.Context(), queentype.ReadRequest{Items: []queentype.ReadItem{{Partition: enginetest.At("t", 0), CurrentEpoch: -1, LastFetchedEpoch: -1, MaxBytes: 1 << 20}}, MaxBytes: 1 << 20})
+		read, err := e.Read(t.Context(), queentype.ReadRequest{Items: []queentype.ReadItem{{Partition: enginetest.At(name, 0), CurrentEpoch: -1, LastFetchedEpoch: -1, MaxBytes: 1 << 20}}, MaxBytes: 1 << 20})
 		if err != nil || len(read[0].Batches) != 2 {
 			t.Fatalf("%d batches, %v", len(read[0].Batches), err)
 		}
@@ -38,7 +40,7 @@ func TestBrokerStampsBatchesOfALogAppendTimeTopic(t *testing.T) {
 				t.Fatalf("codec %d: wrong CRC", codec)
 			}
 		}
-		for _, m := range enginetest.FetchAll(t, e, "t", "0") {
+		for _, m := range enginetest.FetchAll(t, e, name, "0") {
 			if m.Timestamp.Before(start) {
 				t.Fatalf("codec %d: offset %d has timestamp %v", codec, m.Offset, m.Timestamp)
 			}

@@ -65,6 +65,11 @@ func TestMixOfOldAndNewIDsTakesOneCall(t *testing.T) {
 	if n := e.Calls(t) - before; n != 1 {
 		t.Errorf("%d calls, want 1", n)
 	}
+	var stored []string
+	for _, m := range enginetest.FetchAll(t, e, "q", "") {
+		stored = append(stored, fmt.Sprintf("%d:%s", m.Offset, m.TransactionID))
+	}
+	equal(t, "messages", stored, "[0:old 1:new-0 2:new-2]")
 }
 
 // The first attempt stores the new messages, but its response is lost along with the

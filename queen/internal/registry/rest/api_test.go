@@ -302,17 +302,6 @@ func TestRegistryPortServesNothingElse(t *testing.T) {
 	}
 }
 
-// Older serializers add references to built-in imports. That must not change the version that newer ones find.
-func TestALookupPrefersTheSameReferences(t *testing.T) {
-	t.Parallel()
-	newSite(t).run(`
-		POST /subjects/c/versions {$A} => …
-		POST /subjects/o/versions {$Inlined} => {…"version":1}
-		POST /subjects/o/versions {$Inlined,ref(C c 1)} => {…"version":2}
-		POST /subjects/o {$Inlined} => {…"version":1,…}
-		POST /subjects/o {$Inlined,ref(C c 1)} => {…"version":2,…}`)
-}
-
 func TestAnUnusedRegistryMakesNoSQLCall(t *testing.T) {
 	t.Parallel()
 	server := storetest.NewServer(t, "log_statement=all")

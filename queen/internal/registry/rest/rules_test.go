@@ -12,6 +12,7 @@ const masking = `"ruleSet":{"domainRules":[{"expr":"'***'","kind":"TRANSFORM","m
 var withRules = strings.NewReplacer("RULES", masking, "TAGS", `"metadata":{"tags":{"**.a":["PII"]}}`).Replace
 
 // Java's serializers register a bare schema, and run the rules of the response if it has the field schema.
+// Older serializers add references to built-in imports. That must not change the version of o that newer ones find.
 func TestARegistrationReturnsTheStoredSchemaWithItsRules(t *testing.T) {
 	t.Parallel()
 	newSite(t).run(withRules(`
@@ -25,6 +26,8 @@ func TestARegistrationReturnsTheStoredSchemaWithItsRules(t *testing.T) {
 
 		POST /subjects/o/versions {$Inlined} => {…"version":1}
 		POST /subjects/o/versions {$Inlined,ref(C c 1)} => {…"version":2}
+		POST /subjects/o {$Inlined} => {…"version":1,…}
+		POST /subjects/o {$Inlined,ref(C c 1)} => {…"version":2,…}
 		POST /subjects/o/versions {RULES} => {…"version":3}
 		POST /subjects/o/versions {$Inlined} => {"schemaType":"AVRO",$Inlined,ref(C c 1),RULES,…"version":3}
 		POST /subjects/o {$Inlined} => {…"version":3,…RULES}
