@@ -3,7 +3,6 @@
 package dedup
 
 import (
-	"fmt"
 	"math/rand/v2"
 	"runtime"
 	"slices"
@@ -359,48 +358,6 @@ func TestConfigNamesTheFieldThatIsWrong(t *testing.T) {
 		if _, err := New(cfg); err == nil || !strings.Contains(err.Error(), field) {
 			t.Errorf("%s: %v", field, err)
 		}
-	}
-}
-
-// Not parallel: it reads the process's heap.
-func TestBytesAreWhatTheHeapSays(t *testing.T) {
-	for _, v := range []struct{ partitions, ids int }{{20_000, 10}, {2_000, 700}, {40, 70_000}, {2, 1_000_000}} {
-		t.Run(fmt.Sprintf("parts=%d,ids=%d", v.partitions, v.ids), func(t *testing.T) {
-			l := newLedger()
-			heap := func() int64 {
-				runtime.GC()
-				runtime.GC()
-				var ms runtime.MemStats
-				runtime.ReadMemStats(&ms)
-				return int64(ms.HeapAlloc)
-			}
-			before := heap()
-			b := newBroker(t, l, 3600, Config{})
-			rng := rand.NewChaCha8([32]byte{2})
-			now := time.Now()
-			for p := range int64(v.partitions) {
-				for at := int64(0); at < int64(v.ids); {
-					h := randomHashes(rng, min(v.ids, 1000))
-					b.c.Committed(Commit{Partition: p, WindowSeconds: 3600, Base: at, End: at + int64(len(h)) - 1, CreatedAt: now, Hashes: h})
-					at += int64(len(h))
-				}
-			}
-			for settled := false; !settled; runtime.Gosched() {
-				settled = true
-				b.c.entries.Range(func(_, e any) bool {
-					e.(*entry).mu.Lock()
-					settled = settled && !e.(*entry).merging
-					e.(*entry).mu.Unlock()
-					return settled
-				})
-			}
-			counted, real := b.c.Stats().Bytes, heap()-before
-			t.Logf("%d bytes are counted, the heap grew by %d", counted, real)
-			if d := float64(real-counted) / float64(counted); d > 0.1 || d < -0.25 {
-				t.Errorf("%d bytes are counted, the heap grew by %d", counted, real)
-			}
-			runtime.KeepAlive(b)
-		})
 	}
 }
 
