@@ -556,5 +556,6 @@ type TxResult struct {
 // HeaderIn is a header in a request.
 type HeaderIn struct {
 	api.Header
+	Value       any    `json:"value,omitempty" jsonschema:"types=string;integer;null"`
 	ValueBase64 []byte `json:"valueBase64,omitempty" jsonschema:"null"`
 }

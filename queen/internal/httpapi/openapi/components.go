@@ -40,8 +40,8 @@ var components = map[string]any{
 		exactlyOne: []string{"key keyBase64", "value valueBase64"},
 	},
 	"HeadersIn": explained{
-		"Message headers: an object with string or null values, or an array of key-value pairs. The array form also takes binary data.",
-		oneOf{raw(`{"type": "null"}`), value{of: map[string]string{}, tag: "types=string;null"}, view{of: []HeaderIn{}, exactlyOne: []string{"key keyBase64"}}},
+		"Message headers: an object with string, integer or null values, or an array of key-value pairs. The array form also takes binary data.",
+		oneOf{raw(`{"type": "null"}`), value{of: map[string]string{}, tag: "types=string;integer;null"}, view{of: []HeaderIn{}, exactlyOne: []string{"key keyBase64"}}},
 	},
 	"Id":             value{"", "minLength=1,maxLength=65535", "A transactionId: text of 1 to 65,535 bytes. An id that is not UTF-8 uses the corresponding base64 field."},
 	"IntegerId":      value{0, "", "An integer of any size, without a fraction or an exponent. It stands for its decimal text."},

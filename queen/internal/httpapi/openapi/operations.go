@@ -255,7 +255,7 @@ var subjects = []subject{
 		{
 			route: "GET /readyz", id: "readyz", summary: "Check that the broker accepts writes.",
 			about:    "The broker stays ready when PostgreSQL's disk is full. Pushes then fail with storage_full on every broker, while reads and deletions still work.",
-			response: body{of: Readiness{}, about: "The process is alive."},
+			response: body{of: Readiness{}, about: "The broker accepts writes."},
 		},
 		{
 			route: "GET /status", id: "status", summary: "Get this broker's identity and the list of brokers.",
