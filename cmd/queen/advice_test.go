@@ -128,8 +128,8 @@ func (s adviceSession) conversion() {
 	line(0, "push fixed 1 2 3 --key k")
 	line(0, "group seek stream fixed --to-end")
 	running, _ := line(0, "pop fixed -g g -n 1")
-	line(1, "queue convert fixde --preset jobs")
-	line(1, "queue convert fixed --preset jobs --group typo")
+	line(3, "queue convert fixde --preset jobs")
+	line(3, "queue convert fixed --preset jobs --group typo")
 	options, _ := line(0, "queue get fixed")
 	s.contains(options, `"ordered":true`)
 	paused := func() bool { out, _ := line(0, "group get g"); return strings.Contains(out, `"paused":true`) }

@@ -101,7 +101,7 @@ func TestCommandLineAgainstABroker(t *testing.T) {
 	f(0, "0       p", "", "group", "seek", "g", "orders", "--to-start", "-o", "table")
 	f(0, "orders", "", "group", "get", "g", "-o", "table")
 	f(0, `"deleted":true`, "", "group", "delete", "g", "--yes")
-	f(1, "queen group list", "", "group", "delete", "g", "--yes")
+	f(3, "queen group list", "", "group", "delete", "g", "--yes")
 
 	f(0, `"offset":0`, "", "pop", "orders", "-g", "u", "-p", "p", "--unordered")
 	f(0, `"success":true`, f(0, `"offset":1`, "", "pop", "orders", "-g", "u", "-p", "p"), "ack")
@@ -126,5 +126,5 @@ func TestCommandLineAgainstABroker(t *testing.T) {
 	f(0, `"applied":true`, "", "kv", "delete", "n", "k")
 
 	f(0, `"deleted":true`, "", "queue", "delete", "orders", "--yes")
-	f(1, "queen queue list", "", "queue", "get", "orders")
+	f(3, "queen queue list", "", "queue", "get", "orders")
 }

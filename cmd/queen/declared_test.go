@@ -60,7 +60,7 @@ queues:
 	if refused := start("", "--topic=a", "--topic=b:99999"); refused.ReadyLine() != "" || refused.Wait() != 1 {
 		t.Errorf("too many partitions: %s", refused.Stderr)
 	}
-	s.run(1, "queue", "get", "a")
+	s.run(3, "queue", "get", "a")
 }
 
 func TestBadDeclarationsAreUsageErrors(t *testing.T) {

@@ -99,7 +99,7 @@ func (s adminSession) await(group string, done func(describedGroup) bool) descri
 // None of the groups commits, and the client id holds an escape sequence.
 func describeLiveGroups(s adminSession) {
 	s.run(0, "", "topic create live -p 2")
-	s.run(1, "has no members and no committed offsets", "group describe classic")
+	s.run(3, "has no members and no committed offsets", "group describe classic")
 	for protocol, opts := range map[string][]kgo.Opt{
 		"classic":  {kgo.ConsumerGroup("classic"), kgo.DisableAutoCommit(), kgo.InstanceID("static")},
 		"consumer": {kgo.ConsumerGroup("consumer"), kgo.DisableAutoCommit(), kgo.ServerSideBalancer()},

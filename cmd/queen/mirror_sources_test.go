@@ -68,7 +68,7 @@ func (s mirrorSession) recreatedBetweenRuns() {
 	for _, name := range []string{"aborted", "empty", "expired", "kept"} {
 		s.wantSame("anew-" + name)
 	}
-	s.target.expect("group get anew-group", "", 1, "group")
+	s.target.expect("group get anew-group", "", 3, "group")
 }
 
 // The source goes on where the copy ends, so neither an error nor a shorter log gives it away.
@@ -222,7 +222,7 @@ func (s mirrorSession) usedGroup() {
 	s.source.commit("tried-used", "tried", 1)
 	s.source.commit("tried-new", "tried", 1)
 	s.mirror("check -o table", "tried", 0, `tried-new +consumer +to-copy .*tried-used +consumer +used-here `)
-	s.target.expect("group get tried-new", "", 1, "group")
+	s.target.expect("group get tried-new", "", 3, "group")
 }
 
 // withConfigs is a source whose topics have these configs, as NAME=VALUE.

@@ -57,7 +57,7 @@ func (s mirrorSession) copy() {
 	src.ok("group alter-config copy-group --set consumer.session.timeout.ms=50000", "50000")
 
 	s.mirror("check -o table", "copy-*", 0, `copy-codecs +new +3 +32 .*copy-cut +new +1 +3 .*Offsets to copy: 69\..*copy-group +consumer +to-copy.*segment.index.bytes +1000 +copy-codecs`)
-	s.target.expect("topic describe copy-codecs", "", 1, "unknown queue")
+	s.target.expect("topic describe copy-codecs", "", 3, "unknown queue")
 	s.mirror("run --once -o table", "copy-*", 0, `copy-codecs +mirrored +3 +32 +0 .*copy-group +consumer +copied +1 +0`)
 	for _, topic := range append(topics, "copy-codecs", "copy-stamped") {
 		s.wantSame(topic)
@@ -133,7 +133,7 @@ func (s mirrorSession) follow() {
 	if code := stop(); code != 0 {
 		s.Errorf("exit code %d after a signal, want 0: %s", code, log)
 	}
-	s.target.expect("topic describe follow-dropped", "", 1, "unknown queue")
+	s.target.expect("topic describe follow-dropped", "", 3, "unknown queue")
 	s.mirror("run --once", "follow-g*", 1, "deleted on the source")
 	s.target.ok("mirror promote --without-source --topics follow-gone", `"state":"promoted"`)
 	s.target.ok("consume follow-gone --values", "^a+\nb+\nc+\n$")
@@ -395,7 +395,7 @@ func (s mirrorSession) conflicts() {
 	} {
 		s.target.ok("consume --values clash-"+topic, "^"+want+"\n$")
 	}
-	s.target.expect("group get clash-group", "", 1, "group")
+	s.target.expect("group get clash-group", "", 3, "group")
 	s.target.expect("produce clash-truncated x", "", 1, "promote")
 
 	s.mirror("run --once --accept-missing clash-overtaken", "clash-overtaken", 0, "mirrored")
@@ -452,5 +452,5 @@ func (s mirrorSession) mistakes() {
 	s.target.expect("mirror verify --from "+s.source.kafka+" --to "+s.source.kafka, "", 1, "another cluster than --url")
 	s.mirror("run --once", "absent", 1, "no such topic")
 	s.mirror("promote", "absent.*", 1, "not a regular expression.*no topic of the source is selected")
-	s.source.expect("topic describe absent", "", 1, "unknown queue")
+	s.source.expect("topic describe absent", "", 3, "unknown queue")
 }

@@ -93,7 +93,7 @@ func (s cliSession) schemaDeletion() {
 	s.ok("schema delete d 4 --permanent --yes", `\[4\]`)
 	s.ok("schema delete d 1 --yes", `\[1\]`)
 	s.ok("schema delete d --permanent --yes", `\[1,2\]`)
-	s.expect("schema list d --deleted", "", 1, "not found")
+	s.expect("schema list d --deleted", "", 3, "not found")
 }
 
 func (s cliSession) protoImports() {

@@ -26,7 +26,7 @@ func (s cliSession) csv() {
 	s.expect("push sheet --id-field total --file "+sheet, "", 1, `line 5 of .*non-empty.*nothing was pushed`)
 
 	s.expect("push late --file "+file("a.tsv", "a\tb\n"+strings.Repeat("1\t2\n", 3000)+"3\n"), "", 1, "line 3002 of .*--csv-ragged.*nothing was pushed")
-	s.expect("queue get late", "", 1, "unknown queue")
+	s.expect("queue get late", "", 3, "unknown queue")
 
 	s.expect("push piped", "a,b\n1,2\n", 1, "use --csv")
 	s.expect("push piped", `"a","b"`, 1, "use --csv")

@@ -34,7 +34,7 @@ func (s cliSession) jobs() {
 	s.expect("job retry chores first", "", 1, "nothing changed: the job has finished")
 	s.expect("job get chores first --wait 1m", "", 1, "outcome is canceled")
 	s.expect("job get chores second", "", 3, `has no job "second"`)
-	s.expect("job get chores first -g typo", "", 1, `"typo" does not read queue "chores"`)
+	s.expect("job get chores first -g typo", "", 3, `"typo" does not read queue "chores"`)
 	s.expect("job get chores first --offset 0", "", 2, "requires --partition")
 
 	s.ok("queue set chores maxLeased=1", `"maxLeased":1`)

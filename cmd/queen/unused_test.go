@@ -57,9 +57,9 @@ func TestFlagsWithoutEffectAreRejected(t *testing.T) {
 
 // The invalid value may come from a variable that was set for another command.
 func TestUsageErrorsNameTheVariable(t *testing.T) {
-	t.Setenv("QUEEN_OUTPUT", "table")
+	t.Setenv("QUEEN_OUTPUT", "yaml")
 	code, _, log := runQueen("bench", "produce")
-	if code != command.ExitUsage || !strings.Contains(log, `QUEEN_OUTPUT is set to "table"`) {
+	if code != command.ExitUsage || !strings.Contains(log, `QUEEN_OUTPUT is set to "yaml"`) {
 		t.Errorf("code %d, stderr %q; want the variable named", code, log)
 	}
 }

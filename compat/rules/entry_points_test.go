@@ -114,6 +114,9 @@ func (f *fixture) withCLI(op operation) (outcome, string) {
 	if err == nil {
 		return done, string(out)
 	}
+	if cmd.ProcessState.ExitCode() == 3 {
+		return notFound, string(out)
+	}
 	for _, c := range []struct {
 		text   string
 		result outcome
@@ -122,8 +125,6 @@ func (f *fixture) withCLI(op operation) (outcome, string) {
 		{"is not empty", conflict},
 		{"already exists", conflict},
 		{"another kind of group", conflict},
-		{"unknown consumer group", notFound},
-		{"unknown queue", notFound},
 		{"invalid ", invalid},
 		{"must be", invalid},
 		{"not allowed by the queue's policy", invalid},

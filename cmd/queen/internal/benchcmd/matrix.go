@@ -100,7 +100,7 @@ func (c *matrixCommand) Run(env *command.Env) error {
 			cell.Flush = flushes[cell.Flush].text
 			table.Cells = append(table.Cells, cell)
 		}
-		if c.Output == "json" {
+		if env.WantsJSON(c.Output) {
 			return errors.Join(failed, table.WriteJSON(env.Stdout))
 		}
 		return errors.Join(failed, table.WriteMarkdown(env.Stdout))

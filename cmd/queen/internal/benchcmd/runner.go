@@ -21,7 +21,7 @@ type runner struct {
 	Rounds   int           `env:"QUEEN_ROUNDS" default:"10" placeholder:"N" help:"Number of rounds per target (default: ${default})."`
 	Duration time.Duration `env:"QUEEN_DURATION" default:"5s" placeholder:"TIME" help:"Measured duration of each round, after a short warm-up (default: ${default})."`
 	Verify   bool          `env:"QUEEN_VERIFY" help:"Read all records back at the end and verify their count and checksums."`
-	Output   string        `short:"o" env:"QUEEN_OUTPUT" default:"text" enum:"text,json" help:"Format of the report on stdout: ${enum}."`
+	Output   string        `short:"o" env:"QUEEN_OUTPUT" default:"text" enum:"text,json,table,auto" help:"Format of the report on stdout: text or json. table means text, and so does auto on a terminal."`
 
 	Serve          bool              `env:"QUEEN_SERVE" help:"Start a temporary broker on free ports and benchmark it."`
 	DatabaseURL    database.Location `env:"QUEEN_DATABASE_URL" name:"database-url" placeholder:"URL" help:"URL of the broker's PostgreSQL, used to run the baseline and to report its settings."`
@@ -81,7 +81,7 @@ func (c *runner) compare(env *command.Env, mode string, a bench.Side, vs string,
 	if report == nil {
 		return err
 	}
-	if c.Output == "json" {
+	if env.WantsJSON(c.Output) {
 		return errors.Join(err, report.WriteJSON(env.Stdout))
 	}
 	return errors.Join(err, report.WriteText(env.Stdout))

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -171,6 +172,9 @@ var fixes = map[string]string{
 	"message_too_large": "see maxMessageBytes in queen queue get",
 }
 
+// notFoundCodes are the API error codes for something that a command names and that does not exist.
+var notFoundCodes = []string{"unknown_queue", "unknown_partition", "unknown_group", "unknown_user", "unknown_subject", "unknown_version"}
+
 // explainRefusal adds advice and an exit code to an error response.
 func explainRefusal(refusal *client.Error, response []byte) error {
 	switch {
@@ -188,6 +192,9 @@ func explainRefusal(refusal *client.Error, response []byte) error {
 	}
 	if refusal.Status == http.StatusServiceUnavailable || refusal.Status == http.StatusTooManyRequests {
 		return command.Exit(command.ExitRetry, err)
+	}
+	if slices.Contains(notFoundCodes, refusal.Code) {
+		return command.Exit(command.ExitNotFound, err)
 	}
 	return err
 }

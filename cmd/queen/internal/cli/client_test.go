@@ -40,7 +40,7 @@ func TestClientErrorsHaveAFixAndAnExitCode(t *testing.T) {
 			t.Errorf("code %d, stdout %q, stderr %q; want code %d", code, out, log, wantCode)
 		}
 	}
-	f(stubServer(t, 404, `{"error":"unknown queue: \"q\"","code":"unknown_queue","requestId":"r"}`), command.ExitFailed, `unknown queue: "q"`, "queen queue list")
+	f(stubServer(t, 404, `{"error":"unknown queue: \"q\"","code":"unknown_queue","requestId":"r"}`), command.ExitNotFound, `unknown queue: "q"`, "queen queue list")
 	f(stubServer(t, 503, `{"error":"database unavailable: x","code":"unavailable","requestId":"r"}`), command.ExitRetry, "database unavailable", "retry the command")
 	f(stubServer(t, 503, `{"error":"outcome unknown","code":"outcome_unknown","requestId":"r"}`), command.ExitRetry, "may have taken effect", "--id")
 	f(stubServer(t, 404, `<html>`), command.ExitFailed, "404", "--url")

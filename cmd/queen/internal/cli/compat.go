@@ -19,7 +19,7 @@ type CompatCommand struct {
 	Filter   string        `env:"QUEEN_FILTER" placeholder:"REGEXP" help:"Run only the cases whose name matches."`
 	Timeout  time.Duration `env:"QUEEN_TIMEOUT" default:"90s" help:"Time limit for each case."`
 	Parallel int           `env:"QUEEN_PARALLEL" default:"4" help:"Number of cases to run concurrently."`
-	Output   string        `env:"QUEEN_OUTPUT" short:"o" default:"text" enum:"text,json" help:"Output format: ${enum}."`
+	Output   string        `env:"QUEEN_OUTPUT" short:"o" default:"text" enum:"text,json,table,auto" help:"Output format: text or json. table means text, and so does auto on a terminal."`
 	List     bool          `env:"QUEEN_LIST" help:"Print the names of the cases and exit."`
 
 	loginflags.KafkaFlags
@@ -53,14 +53,14 @@ func (c *CompatCommand) Run(env *command.Env) error {
 		return err
 	}
 	o := compat.Options{Brokers: c.Brokers, Filter: c.Filter, Timeout: c.Timeout, Parallel: c.Parallel, Login: login}
-	if c.Output == "text" {
+	if !env.WantsJSON(c.Output) {
 		o.Each = func(r compat.Result) { fmt.Fprint(env.Stdout, resultLine(r)) }
 	}
 	report, err := compat.Run(env.Ctx, o)
 	if err != nil {
 		return err
 	}
-	if c.Output == "json" {
+	if env.WantsJSON(c.Output) {
 		if err := json.NewEncoder(env.Stdout).Encode(report); err != nil {
 			return fmt.Errorf("write the report: %w", err)
 		}

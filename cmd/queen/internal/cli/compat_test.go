@@ -28,6 +28,11 @@ func TestCompatListsCasesAndValidatesFlags(t *testing.T) {
 	if code != 0 || !strings.Contains(out, "produce/resend-answers-original-offset\n") {
 		t.Errorf("--list: code %d, %q, %q", code, out, log)
 	}
+	for _, format := range []string{"auto", "table"} { // QUEEN_OUTPUT may be set for the other commands
+		if code, _, log := runQueen("compat", "--list", "--output", format); code != 0 {
+			t.Errorf("--output %s: code %d, %q", format, code, log)
+		}
+	}
 	code, _, log = runQueen("compat", "--timeout=-1s")
 	if code != command.ExitUsage || !strings.Contains(log, "--timeout") {
 		t.Errorf("--timeout=-1s: code %d, %q", code, log)

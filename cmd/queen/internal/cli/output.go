@@ -27,7 +27,7 @@ func (c *clientFlags) show(env *command.Env, response []byte, t *table) error {
 }
 
 func (c *clientFlags) wantsJSON(env *command.Env) bool {
-	return c.Output == "json" || c.Output == "auto" && !env.Terminal
+	return env.WantsJSON(c.Output)
 }
 
 // notice prints a remark on stderr.

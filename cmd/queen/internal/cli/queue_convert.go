@@ -117,7 +117,7 @@ func (c *queueConvertCommand) groups(ctx context.Context, broker *client.Client)
 	}
 	for _, name := range c.Group {
 		if !slices.Contains(names, name) {
-			return nil, fmt.Errorf("group %s does not read queue %s; see queen group list", excerpt(name), excerpt(c.Queue))
+			return nil, command.Exit(command.ExitNotFound, fmt.Errorf("group %s does not read queue %s; see queen group list", excerpt(name), excerpt(c.Queue)))
 		}
 	}
 	return names, nil

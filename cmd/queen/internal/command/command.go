@@ -40,6 +40,11 @@ type Env struct {
 	Messages *secret.Writer
 }
 
+// WantsJSON reports whether a value of --output selects JSON. All commands read QUEEN_OUTPUT, so they agree on its values.
+func (env *Env) WantsJSON(output string) bool {
+	return output == "json" || output == "auto" && !env.Terminal
+}
+
 // Run parses args into grammar, runs the selected command and returns the exit code.
 func Run(env *Env, grammar any, args []string) int {
 	env.Messages = secret.NewWriter(env.Stderr, slices.Concat(args, os.Environ()))

@@ -67,7 +67,7 @@ func (c *Command) Run(env *command.Env) error {
 	})
 	findings := runChecks(env.Ctx, f)
 	write := writeTable
-	if c.Output == "json" || c.Output == "auto" && !env.Terminal {
+	if env.WantsJSON(c.Output) {
 		write = writeJSON
 	}
 	if err := write(env.Stdout, findings); err != nil {
