@@ -34,6 +34,7 @@ func (s cliSession) replayAll() {
 	rows := strings.Split(listed, "\n")
 	ids := strings.Fields(rows[1])[0] + " " + strings.Fields(rows[2])[0]
 	s.expect("dlq replay stuck -n 1 "+ids, "", 1, `"remaining":1.*stopped at its limit`)
+	s.expect("dlq replay stuck "+ids, "", 1, `"replayed":1.*1 of the 2 IDs match no dead letter`)
 }
 
 func (s cliSession) replayThenPurge() {

@@ -87,7 +87,7 @@ func (s cliSession) offsets() {
 	s.expect("consume times --offset -1h", "", 2, "use --from")
 	s.expect("consume times --from 01/02/2026", "", 2, "YYYY-MM-DD")
 	s.expect("consume times --from now --offset 1", "", 2, "together")
-	s.expect("consume times -p 1", "", 1, `no partition "1"`)
+	s.expect("consume times -p 1", "", 3, `no partition "1"`)
 	s.expect("consume absent -f", "", 3, "unknown queue")
 	s.ok("group seek g times --to-time -90m", `"offset":4`)
 	s.ok("topic purge times --before -150m --yes", `"purged":3,`)

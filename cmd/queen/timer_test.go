@@ -17,8 +17,8 @@ func TestTimerCommands(t *testing.T) {
 
 	s.run(0, "only timers so far: later", "queue list -o table")
 	for _, line := range []string{"queue get later", "queue depth later", "queue browse later", "topic describe later", "consume later", "dlq list later", "find later 7"} {
-		s.run(3, "has pending timers but no messages yet", line)
-		s.run(3, "see them with queen timer list QUEUE", line)
+		s.run(1, "has pending timers but no messages yet", line)
+		s.run(1, "see them with queen timer list QUEUE", line)
 	}
 	s.run(3, "queen queue list", "queue get other")
 
@@ -45,8 +45,9 @@ func TestRepeatingTimerCommands(t *testing.T) {
 	s.run(0, "scheduled", "timer schedule q b 1 --every 2h --id job-1")
 	s.run(0, "every 2h", "timer list q -o table")
 	s.run(0, "@yearly (Asia/Tokyo)", "timer show q a -o table")
-	s.run(3, "queen timer cancel q b", "job cancel q job-1")
+	s.run(1, "queen timer cancel q b", "job cancel q job-1")
 	s.run(0, "queued", "push q 1")
+	s.run(1, "queen timer cancel q b", "job cancel q job-1")
 	s.run(3, "queen timer show q b", "job get q job-1")
 	s.run(2, "exactly one of", "timer schedule q c 1 --every 1h --in 1h")
 	s.run(2, "only to --cron", "timer schedule q c 1 --every 1h --time-zone UTC")

@@ -30,6 +30,8 @@ type Error struct {
 	Warning string
 	// Cause refines some codes; see [api.Error].
 	Cause string
+	// PendingTimer is set if a job was not found because a timer has yet to push it.
+	PendingTimer bool
 }
 
 // Error implements error.
@@ -54,6 +56,6 @@ func newError(res *http.Response, body []byte) *Error {
 	seconds, _ := strconv.ParseUint(res.Header.Get("Retry-After"), 10, 16) // 0 if absent
 	return &Error{
 		Status: res.StatusCode, Code: e.Code, Message: e.Message, RequestID: e.RequestID, Items: e.Items, Warning: e.Warning,
-		Cause: e.Cause, RetryAfter: time.Duration(seconds) * time.Second,
+		Cause: e.Cause, PendingTimer: e.PendingTimer, RetryAfter: time.Duration(seconds) * time.Second,
 	}
 }

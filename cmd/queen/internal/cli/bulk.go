@@ -78,7 +78,7 @@ func (c *clientFlags) runBulk(env *command.Env, done string, action bulkAction) 
 	bar.clear()
 	switch {
 	case err != nil && at.Next != "":
-		return fmt.Errorf("stopped after %d %s; repeat the command for the rest: %w", changed, done, err)
+		return fmt.Errorf("stopped after %d %s; repeat the command for the rest: %w", changed, done, afterChanges(err))
 	case client.HasCode(err, "unknown_field") || client.HasCode(err, "unknown_parameter") || client.HasCode(err, "no_such_route"):
 		return fmt.Errorf("the broker is too old for this command, and has changed nothing; upgrade it, or use its own queen program: %w", err)
 	}

@@ -193,8 +193,17 @@ func explainRefusal(refusal *client.Error, response []byte) error {
 	if refusal.Status == http.StatusServiceUnavailable || refusal.Status == http.StatusTooManyRequests {
 		return command.Exit(command.ExitRetry, err)
 	}
-	if slices.Contains(notFoundCodes, refusal.Code) {
+	// A script may take ExitNotFound for "already gone", which is wrong if a timer will create the queue or the job.
+	if slices.Contains(notFoundCodes, refusal.Code) && !refusal.PendingTimer && refusal.Cause != "only_timers" {
 		return command.Exit(command.ExitNotFound, err)
+	}
+	return err
+}
+
+// afterChanges turns ExitNotFound into ExitFailed, for a command that may have done part of its work.
+func afterChanges(err error) error {
+	if exit, ok := errors.AsType[*command.ExitError](err); ok && exit.Code == command.ExitNotFound {
+		return command.Exit(command.ExitFailed, err)
 	}
 	return err
 }

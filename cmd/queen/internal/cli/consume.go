@@ -121,7 +121,7 @@ func (c *consumeCommand) Run(env *command.Env) error {
 	}
 	for _, name := range c.Partition {
 		if !slices.ContainsFunc(r.cursors, func(cur *cursor) bool { return cur.Partition == name }) {
-			return fmt.Errorf("%q has no partition %q; %s", c.Topic, name, fixes["unknown_partition"])
+			return command.Exit(command.ExitNotFound, fmt.Errorf("%q has no partition %q; %s", c.Topic, name, fixes["unknown_partition"]))
 		}
 	}
 	if err := r.rewind(c.last); err != nil {

@@ -94,7 +94,11 @@ func (c *dlqReplayCommand) replayAll(env *command.Env, request api.ReplayRequest
 // outcome returns the command's error after the broker has tried every dead letter that was asked for.
 func (c *dlqReplayCommand) outcome(replayed, failed int) error {
 	if missing := len(c.ID) - replayed - failed; missing > 0 {
-		return command.Exit(command.ExitNotFound, fmt.Errorf("%d of the %d IDs match no dead letter of %s; list the dead letters with queen dlq list", missing, len(c.ID), strconv.Quote(c.Queue)))
+		err := fmt.Errorf("%d of the %d IDs match no dead letter of %s; list the dead letters with queen dlq list", missing, len(c.ID), strconv.Quote(c.Queue))
+		if missing < len(c.ID) {
+			return err
+		}
+		return command.Exit(command.ExitNotFound, err)
 	}
 	if failed > 0 {
 		return fmt.Errorf("%d of %d dead letters were not replayed", failed, replayed+failed)

@@ -113,6 +113,7 @@ func (c *groupSeekCommand) seek(env *command.Env, request *api.SeekRequest) (all
 	if err != nil && all.Success && !request.DryRun {
 		warn(env, all.Warning)
 		notice(env, "stopped after moving the group in at least %d partitions", len(all.Partitions))
+		err = afterChanges(err)
 	}
 	return all, err
 }

@@ -138,7 +138,10 @@ func (c *jobSelection) change(env *command.Env, send func(*client.Client, contex
 		}
 		return t, err
 	})
+	refusal, refused := errors.AsType[*client.Error](err)
 	switch {
+	case refused && refusal.PendingTimer: // the job will still run
+		return err
 	case err != nil:
 		return exitIfNoJob(err)
 	case !got.Changed:

@@ -126,7 +126,7 @@ func (c *mirrorSourceFlags) with(env *command.Env, cfg mirror.Config, fallbacks 
 		return errors.New("interrupted; run the command again to continue")
 	}
 	if refusal, ok := errors.AsType[*client.Error](err); ok {
-		return fmt.Errorf("target: %w", explainRefusal(refusal, nil))
+		return fmt.Errorf("target: %w", afterChanges(explainRefusal(refusal, nil)))
 	}
 	if failure, ok := errors.AsType[*url.Error](err); ok {
 		return c.unreachable(env.Ctx, failure.Err)

@@ -37,6 +37,9 @@ func (c *purgeCommand) Run(env *command.Env) error {
 	parts, err := c.partitionPages(env, 0, func(broker *client.Client, from int) (api.PartitionPage, error) {
 		return broker.Purge(env.Ctx, c.Queue, api.PurgeRequest{FromPartition: from, Partition: c.Partition, Before: c.Before, BeforeOffset: c.BeforeOffset})
 	})
+	if len(parts) > 0 {
+		err = afterChanges(err)
+	}
 	if err != nil {
 		return err
 	}

@@ -60,7 +60,7 @@ func (c *queueConvertCommand) Run(env *command.Env) error {
 	for _, group := range groups {
 		row := convertedGroup{Group: group, Result: "failed"}
 		_, err := c.call(env, func(broker *client.Client) error { return c.convert(env, broker, &row) })
-		failures, rows = errors.Join(failures, err), append(rows, row)
+		failures, rows = errors.Join(failures, afterChanges(err)), append(rows, row)
 		t.add(row.Result, group)
 		if row.Paused {
 			notice(env, "group %s is paused; queen group resume continues it", excerpt(group))
@@ -101,7 +101,8 @@ func (c *queueConvertCommand) setOptions(env *command.Env, broker *client.Client
 		}
 	}
 	warn(env, got.Warning)
-	return c.groups(env.Ctx, broker) // one may have begun meanwhile
+	groups, err = c.groups(env.Ctx, broker) // one may have begun meanwhile
+	return groups, afterChanges(err)
 }
 
 func (c *queueConvertCommand) groups(ctx context.Context, broker *client.Client) (names []string, _ error) {

@@ -234,9 +234,7 @@ func (u *upload) send(batch []inputItem) error {
 	if u.afterRequest != nil {
 		u.afterRequest()
 	}
-	if exit, ok := errors.AsType[*command.ExitError](err); ok && exit.Code == command.ExitNotFound {
-		err = exit.Err // other messages may have been stored, so this is a failure
-	}
+	err = afterChanges(err)
 	if rejected, ok := errors.AsType[*client.Error](err); ok && rejected.Items != nil && len(batch) > 1 {
 		response = rejected.Items // per-message results
 		if err := decodeResponse(response, &results); err != nil {

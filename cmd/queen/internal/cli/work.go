@@ -155,7 +155,7 @@ func (c *workCommand) programEnv() []string {
 // explainStop adds advice to the error that stopped a worker or a sink.
 func (c *clientFlags) explainStop(err error) error {
 	if refusal, ok := errors.AsType[*client.Error](err); ok {
-		return explainRefusal(refusal, nil)
+		return afterChanges(explainRefusal(refusal, nil))
 	}
 	if failure, ok := errors.AsType[*url.Error](err); ok {
 		return cmp.Or(tlsFailure(failure.Err), err)
