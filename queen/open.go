@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"queenmq/dedup"
 	"queenmq/queen/internal/catalog"
@@ -30,6 +31,7 @@ import (
 	"queenmq/queen/internal/timer"
 	"queenmq/queen/internal/writer"
 	"queenmq/store"
+	"queenmq/store/delay"
 )
 
 // Open registers this broker and starts the engine. The database must be
@@ -251,6 +253,12 @@ func (e *Services) start(cfg Config) {
 	e.Background.Add(e.ctx, append(e.tasks(cfg), e.Registry.ReportTask(e.Background.Failing))...)
 	if cfg.ManualTasks {
 		e.Background.Start(cluster.HeartbeatTask)
+		// A stall of a busy machine suspends these checks, and the catalog's task is not there to resume them.
+		e.wg.Go(func() {
+			for delay.Sleep(e.ctx, 100*time.Millisecond) == nil {
+				_ = e.Catalog.ResumeDeletionChecks(e.ctx) // it makes no SQL call unless they are suspended
+			}
+		})
 	} else {
 		e.Background.Start(e.Background.Names()...)
 	}

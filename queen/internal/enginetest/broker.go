@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"reflect"
-	"sync"
 	"testing"
 	"time"
 
@@ -26,7 +25,6 @@ import (
 	"queenmq/queen/internal/writer"
 	"queenmq/queen/queentype"
 	"queenmq/store"
-	"queenmq/store/delay"
 )
 
 // Open opens an engine on db and closes it after the test. Its only periodic task is the heartbeat; see
@@ -46,17 +44,7 @@ func Open(t testing.TB, db *store.DB, change ...func(*queen.Config)) *Broker {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// A stall of a busy machine suspends these checks, and the task that resumes them does not run. This makes no SQL call otherwise.
-	var resuming sync.WaitGroup
-	resuming.Go(func() {
-		for delay.Sleep(t.Context(), 100*time.Millisecond) == nil {
-			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-			_ = e.Catalog.ResumeDeletionChecks(ctx)
-			cancel()
-		}
-	})
 	t.Cleanup(func() {
-		resuming.Wait()
 		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 		defer cancel()
 		if err := e.Close(ctx); err != nil {
