@@ -42,6 +42,36 @@ func formatPopped(got []queentype.Popped) string {
 	return s
 }
 
+func TestPopOfManyPartitionsHasOneLease(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t))
+	for _, p := range []string{"a", "b", "c"} {
+		enginetest.PushTo(t, e, "q", p, 2)
+	}
+	first := popAll(t, e, queentype.PopRequest{Queue: "q", Partitions: 2, Batch: 9})
+	if formatPopped(first) != " q/a:01 q/b:01" || first[0].LeaseID == uuid.Nil || first[0].LeaseID != first[1].LeaseID {
+		t.Fatalf("popped%s, %+v", formatPopped(first), first)
+	}
+	rest := popAll(t, e, queentype.PopRequest{Queue: "q", Partitions: 9, Batch: 1})
+	if formatPopped(rest) != " q/c:0" {
+		t.Fatalf("popped%s while the first lease is live", formatPopped(rest))
+	}
+	lease := first[0].LeaseID
+	x, err := e.Extend(t.Context(), lease, time.Hour)
+	if err != nil || x.Partitions != 2 || time.Until(x.Until) < 50*time.Minute {
+		t.Fatalf("extended: %+v, %v", x, err)
+	}
+	enginetest.AckAll(t, e, first[0], queentype.AckCompleted)
+	e.Release(t.Context(), lease)
+	if again := popAll(t, e, queentype.PopRequest{Queue: "q", Partitions: 9, Batch: 9}); formatPopped(again) != " q/b:01" {
+		t.Fatalf("popped%s after the release", formatPopped(again))
+	}
+	x, err = e.Extend(t.Context(), lease, 0)
+	if err != nil || x.Partitions != 0 {
+		t.Fatalf("an ended lease was extended: %+v, %v", x, err)
+	}
+}
+
 // A pop by label also covers queues that are created while it waits.
 func TestPopByLabels(t *testing.T) {
 	t.Parallel()

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/google/uuid"
+
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/queentype"
 	"queenmq/store/storetest"
@@ -50,6 +52,19 @@ func TestTruncateHidesLowerOffsets(t *testing.T) {
 	}
 	if got := e.Truncate(t.Context(), []queentype.Truncation{{Partition: enginetest.At("t", 7)}, {Partition: enginetest.At("none", 0)}}); !errors.Is(got[0].Err, queentype.ErrUnknownPartition) || !errors.Is(got[1].Err, queentype.ErrUnknownQueue) {
 		t.Fatalf("%+v", got)
+	}
+}
+
+// A push is a duplicate even after its original was deleted.
+func TestTruncateKeepsIDsDeduplicated(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Open(t, storetest.Isolated(t))
+	first := enginetest.PushOne(t, e, "q", "a")
+	if got := e.Truncate(t.Context(), []queentype.Truncation{{Partition: enginetest.At("q", 0), Before: queentype.ToLogEnd}})[0]; got.Err != nil || got.LogStart != 1 {
+		t.Fatalf("%+v", got)
+	}
+	if again := enginetest.PushOne(t, e, "q", "a"); again.Status != queentype.Duplicate || again.Offset != first.Offset || again.MessageID != uuid.Nil {
+		t.Fatalf("%+v, want a duplicate at %d without an id", again, first.Offset)
 	}
 }
 

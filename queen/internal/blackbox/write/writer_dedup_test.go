@@ -3,6 +3,7 @@
 package write_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -188,6 +189,20 @@ var edges = map[string]func(*fixture){
 			}
 			if got := enginetest.FetchAll(r.t, r.Broker, "q", fmt.Sprint("p", i)); len(got) != 2 || string(got[1].Value) != fmt.Sprint(i) {
 				r.t.Errorf("p%d has %d messages, want the one pushed, once", i, len(got))
+			}
+		}
+	},
+	"two brokers, one id": func(r *fixture) {
+		other := enginetest.Open(r.t, storetest.Open(r.t, r.db), r.mode)
+		for i := range 30 {
+			id := fmt.Sprint("id-", i)
+			second := make(chan queentype.Pushed)
+			go func() {
+				second <- other.Push(context.WithoutCancel(r.t.Context()), []queentype.Message{{Queue: "q", ID: []byte(id), Value: []byte("2")}})[0]
+			}()
+			a, b := r.push("q", id), <-second
+			if b.Err != nil || (a.Status == queentype.Queued) == (b.Status == queentype.Queued) || a.MessageID != b.MessageID || a.Offset != b.Offset {
+				r.t.Fatalf("%s: %+v and %+v, want one queued and both naming it", id, a, b)
 			}
 		}
 	},
