@@ -149,7 +149,7 @@ func (k *KeyPlacer) save(ctx context.Context, q *Queue, r *Routing, p placement)
 		return dbcall.Wrap("record the hash of keys", err)
 	}
 	if was := r.placed; saved && p.stray.At != 0 && (p.stray.At-was.stray.At > int64(strayRenewedAfter.Seconds()) || was.stray.Hash == "") {
-		for _, d := range k.KeyDisagreements(ctx, q.ID) {
+		for _, d := range k.KeyDisagreements(context.WithoutCancel(ctx), q.ID) { // no later write repeats this warning
 			problem, fix := queentype.ExplainKeyDisagreement(&d)
 			k.cfg.Log.Warn("writers disagree on the partition of a key", "queue", d.Queue, "detail", problem, "fix", fix)
 		}
