@@ -414,7 +414,10 @@ func (o *operator) removeIdleGroup() {
 			IdleGroups []struct{ Queue, ConsumerGroup, Warning string }
 		}
 	}
-	o.must(json.Unmarshal([]byte(o.mustCLI("status")), &status))
+	poll.Until(o, "the broker is ready", func() bool { // it is not while a heartbeat is late
+		code, stdout, _ := o.cli("", "status")
+		return code == 0 && json.Unmarshal([]byte(stdout), &status) == nil
+	})
 	for _, idle := range status.Totals.IdleGroups {
 		name := strings.TrimPrefix(idle.ConsumerGroup, o.name+"-")
 		// A slow search leaves the broker with its previous result.

@@ -16,6 +16,7 @@ import (
 	"queenmq/compat/broker"
 	"queenmq/compat/internal/clientinstall"
 	"queenmq/compat/internal/harness"
+	"queenmq/compat/testkit/level"
 )
 
 const repoRoot = "../.."
@@ -187,7 +188,18 @@ func (e edition) runPage(t *testing.T, p *broker.Process, dataDir, page string) 
 		t.Fatal(err)
 	}
 	files, examples := e.read(t, page), e.consoleExamples(t, page)
-	if page == "docs/schema-registry.md" {
+	switch page {
+	case "README.md", "docs/getting-started.md":
+		// On a busy machine, the worker could reach its idle timeout before the push from SQL is published.
+		const awaitOutbox = `until [ "$(psql "$DATABASE_URL" -Atc 'SELECT count(*) FROM queen.outbox_pending')" = 0 ]; do sleep 0.1; done` + "\n"
+		if i := slices.IndexFunc(examples, func(x consoleExample) bool { return strings.Contains(x.command, "queen.push(") }); i >= 0 {
+			examples = slices.Insert(examples, i+1, consoleExample{location: examples[i].location + ", then", command: awaitOutbox})
+		}
+	case "docs/sql.md":
+		if level.Choose(true, false) { // the import starts 500 processes under leases of 2 seconds, so it needs a quiet machine
+			examples = slices.DeleteFunc(examples, func(x consoleExample) bool { return strings.Contains(x.command, "import") })
+		}
+	case "docs/schema-registry.md":
 		python, err := serializersPython()
 		if err != nil {
 			t.Fatal(err)

@@ -211,9 +211,21 @@ func TestWritersThatDisagreeAreAcceptedAndRecorded(t *testing.T) {
 	java.produce("mixed", keys...)
 	crc32.produce("mixed", keys...)
 	manual.produce("changelog", keys...)
-	if got := java.disagreements(); got != "pushed,mixed" {
-		t.Errorf("writers disagree in %q", got)
+	// On a slow database, a write leaves the record to the writer's next keys.
+	awaitDisagreements := func(want string, writer user, topics ...string) {
+		t.Helper()
+		poll.NoError(t, "the disagreements are recorded", func() error {
+			got := java.disagreements()
+			if got == want {
+				return nil
+			}
+			for _, topic := range topics {
+				writer.produce(topic, keys...)
+			}
+			return fmt.Errorf("writers disagree in %q, want %q", got, want)
+		})
 	}
+	awaitDisagreements("pushed,mixed", crc32, "pushed", "mixed")
 	for _, page := range []string{"/", "/topic?topic=pushed", "/topic/partitions?topic=mixed"} {
 		wantBody(t, b.HTTPURL()+"/console"+page, `&lt;b&gt;shop\x00\xff&#34; (&#34;librdkafka&#34;) placed keys by crc32, and other writers by murmur2`)
 	}
@@ -222,9 +234,7 @@ func TestWritersThatDisagreeAreAcceptedAndRecorded(t *testing.T) {
 	}
 	java.configure("pushed", "merge", "", `"keyHash":"murmur2"`)
 	manual.popByKey("changelog")
-	if got := java.disagreements(); got != "mixed,changelog" {
-		t.Errorf("with a stated hash and a group with order by key, writers disagree in %q", got)
-	}
+	awaitDisagreements("mixed,changelog", manual, "changelog")
 
 	// A record with a chosen partition fits some hash by chance, which must not decide for the topic.
 	manual.produce("chance", "first")

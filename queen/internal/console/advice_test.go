@@ -87,7 +87,16 @@ func TestPagesAskForTheWorkersOfAJobQueue(t *testing.T) {
 	s.push(queentype.Message{Queue: "jobs", Value: []byte("{}")})
 	must(s.engine.Pop(t.Context(), queentype.PopRequest{Queue: "jobs", Group: "<i>", FromEnd: true}))
 	must(s.engine.Pop(t.Context(), queentype.PopRequest{Queue: "jobs", Group: "w"}))
-	v.get("/").want(200, `Queue "jobs" keeps finished jobs`, `("<i>", "w")`, `queen queue set jobs 'workerGroups=<i>,w'`).lacks("<i>")
+	// A page leaves out its advice if the database is slow.
+	await := func(v *visitor, text, page string, pairs ...any) (r response) {
+		t.Helper()
+		poll.Until(t, page+" shows "+text, func() bool {
+			r = v.get(page, pairs...)
+			return strings.Contains(r.text(), text)
+		})
+		return r
+	}
+	await(v, `Queue "jobs" keeps finished jobs`, "/").want(200, `("<i>", "w")`, `queen queue set jobs 'workerGroups=<i>,w'`).lacks("<i>")
 
 	v.post("/topics/new-jobs", "queue", "edited").want(200)
 	s.finish("edited", "look")
@@ -96,12 +105,12 @@ func TestPagesAskForTheWorkersOfAJobQueue(t *testing.T) {
 
 	s.addUser("u", accesstest.Allow("u", access.DescribeConfigs, access.Topic("jobs")), accesstest.Allow("u", access.Describe, access.Topic("jobs")),
 		accesstest.Allow("u", access.Describe, access.Group("w")))
-	s.logIn("u").get("/topic/partitions", "topic", "jobs").want(200, "only named groups read it", "workerGroups=GROUP")
+	await(s.logIn("u"), "only named groups read it", "/topic/partitions", "topic", "jobs").want(200, "workerGroups=GROUP")
 	s.addUser("other", accesstest.Allow("other", access.Describe, access.Topic("jobs")))
 	s.logIn("other").get("/topic/partitions", "topic", "jobs").want(200).lacks("workerGroups")
 
 	must(s.engine.Pop(t.Context(), queentype.PopRequest{Queue: "jobs", FromEnd: true}))
-	v.get("/topic", "topic", "jobs").want(200, `queue "jobs" ("__QUEUE_MODE__") started after its oldest jobs`).lacks("keeps finished jobs")
+	await(v, `queue "jobs" ("__QUEUE_MODE__") started after its oldest jobs`, "/topic", "topic", "jobs").want(200).lacks("keeps finished jobs")
 }
 
 func TestAResetShowsWhatItSkips(t *testing.T) {

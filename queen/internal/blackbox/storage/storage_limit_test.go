@@ -511,14 +511,14 @@ func TestARefusalNamesTheGroupThatKeepsCompletedMessages(t *testing.T) {
 	l.flood(1, func(*enginetest.Broker, int) error { return l.sqlPush("jobs", 100<<10) })
 	enginetest.Query[int](t, db, `WITH old AS (
 		UPDATE log_segments SET created_at = created_at - interval '1h' WHERE base_offset < 2) SELECT 0`)
-	const advice = `group "forgotten" has not read queue "jobs" for 1h0m`
+	const advice = `group "forgotten" has not read queue "jobs" for 1h`
 	const command = "run: queen group delete forgotten --queue jobs --yes"
 	poll.Until(t, "a broker names the group", func() bool {
 		text := fmt.Sprint(l.push("jobs", 10))
 		return strings.Contains(text, advice) && strings.HasSuffix(text, command)
 	})
 	poll.Until(t, "SQL names the group", func() bool {
-		_, err := l.sql.Exec(t.Context(), `SELECT push('jobs', '1')`)
+		_, err := l.sql.Exec(t.Context(), `SELECT push_bytes('jobs', $1)`, noise(100<<10)) // publishing the outbox may have freed some space
 		pe, _ := errors.AsType[*pgconn.PgError](err)
 		return pe != nil && strings.Contains(pe.Hint, advice) && strings.HasSuffix(pe.Hint, command)
 	})

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen/internal/enginetest"
 	"queenmq/queen/internal/outbox"
 	"queenmq/queen/internal/task"
@@ -121,7 +122,7 @@ func TestCompetingBrokersPublishEachRowOnceAndInOrder(t *testing.T) {
 	t.Parallel()
 	a := openOutbox(t, storetest.Isolated(t))
 	b := openOutbox(t, storetest.Open(t, a.DB))
-	a.Want([]bool{a.Brokers.DrainsOutbox(), b.Brokers.DrainsOutbox()}, "[true false]")
+	poll.Until(t, "only the first broker drains", func() bool { return a.Brokers.DrainsOutbox() && !b.Brokers.DrainsOutbox() })
 	ctx, cancel := context.WithCancel(t.Context())
 	runner := task.NewRunner(slog.New(slog.DiscardHandler), nil)
 	defer runner.Wait()
