@@ -73,16 +73,16 @@ fmt: ## Format all Go files
 	@.ci/need golangci-lint
 	$(LINTER) fmt
 
-# No result comes from Go's cache, which misses what a test reads through other programs. The linters run
-# beside the fault test at a lower priority, and use the CPU while it waits.
+# No result comes from Go's cache, which misses what a test reads through other programs. The fault test
+# keeps two cores busy and has deadlines, so nothing runs beside it.
 gate release-check: export GOFLAGS += -count=1
 
 .PHONY: gate
 gate: ## Run what CI runs: the quick and the long tests, some with the race detector, the fault test and the linters
 	@.ci/timed $(MAKE) test TAGS=long PKG='$(NOT_RACE)'
 	@.ci/timed $(MAKE) race
-	@.ci/need postgresql python3 venv node npm golangci-lint gcc
-	@.ci/timed $(MAKE) -j2 faults lint
+	@.ci/timed $(MAKE) faults
+	@.ci/timed $(MAKE) lint
 
 ##@ Packages
 
@@ -117,7 +117,7 @@ helm-test: ## Install the Helm chart on a local Kubernetes API server, and run b
 .PHONY: lint
 lint: ## Run the checks that start no broker: formatting, linters and go.mod
 	@.ci/need golangci-lint gcc
-	GO='$(GO)' LINTER='$(LINTER)' nice .ci/lint
+	GO='$(GO)' LINTER='$(LINTER)' .ci/lint
 
 # The race detector changes allocations and timing, so files with the constraint !race run without it.
 .PHONY: race

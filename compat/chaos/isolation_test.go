@@ -81,9 +81,13 @@ func (s *scenario) checkUnreadablePartition(prefix string) error {
 		if err != nil {
 			return err
 		}
-		began := time.Now()
-		if delivered, took := read()[fresh], time.Since(began); !delivered || took > promptly {
-			return fmt.Errorf("partition 1 waits for partition 0: the last read took %s, and delivered the new message: %t", took, delivered)
+		// On a busy machine, a read's wait can end before its broker has heard of the message.
+		began, delivered := time.Now(), false
+		for !delivered && time.Since(began) <= promptly {
+			delivered = read()[fresh]
+		}
+		if took := time.Since(began); !delivered || took > promptly {
+			return fmt.Errorf("partition 1 waits for partition 0: the last attempt took %s, and delivered the new message: %t", took, delivered)
 		}
 		return nil
 	})
