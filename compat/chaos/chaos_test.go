@@ -30,7 +30,7 @@ const phaseMax = 150 * time.Second
 // readPlan returns a short run with a fixed seed, or a long one if CHAOS_TIME is set.
 func readPlan(t *testing.T) plan {
 	t.Helper()
-	p := plan{span: 30 * time.Second, seeds: []uint64{1}, least: time.Second / 2, most: time.Second, longest: 2 * time.Second, resume: 40 * time.Second}
+	p := plan{span: 30 * time.Second, seeds: []uint64{1}, least: time.Second / 2, most: time.Second, longest: 2 * time.Second, resume: progressTimeout}
 	if s := os.Getenv("CHAOS_TIME"); s != "" {
 		span, err := time.ParseDuration(s)
 		if err != nil {
