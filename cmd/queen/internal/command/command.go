@@ -40,7 +40,7 @@ type Env struct {
 	Messages *secret.Writer
 }
 
-// WantsJSON reports whether a value of --output selects JSON. All commands read QUEEN_OUTPUT, so they agree on its values.
+// WantsJSON reports whether a value of --output selects JSON.
 func (env *Env) WantsJSON(output string) bool {
 	return output == "json" || output == "auto" && !env.Terminal
 }
