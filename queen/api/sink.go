@@ -1,0 +1,44 @@
+package api
+
+// SinkStart is the body of POST /sinks/start. Only `queen sink` sends it, and any release may change it.
+type SinkStart struct {
+	// It need not exist yet.
+	Topic string `json:"topic"`
+	// The group that the sink must use. If absent, the broker chooses it.
+	Group string `json:"consumerGroup,omitempty"`
+	// What the sink writes to.
+	Kind string `json:"kind" jsonschema:"enum=table,enum=function"`
+	// The target's OID in pg_class or pg_proc of the brokers' database.
+	OID uint32 `json:"oid" jsonschema:"minimum=1"`
+	// The target's name, qualified and quoted, such as public.orders.
+	Name string `json:"name"`
+}
+
+// SinkStarted is the response of POST /sinks/start.
+type SinkStarted struct {
+	// The group that the sink must use.
+	Group string `json:"consumerGroup"`
+}
+
+// SinkReport is the body of POST /sinks/report. Only `queen sink` sends it, and any release may change it.
+type SinkReport struct {
+	Topic string `json:"topic"`
+	// Absent while the sink does not know its group.
+	Group string `json:"consumerGroup,omitempty"`
+	// A UUID for each process. A report replaces the previous one of its instance.
+	Instance string `json:"instance"`
+	// Empty if the sink no longer waits.
+	Waits []SinkWait `json:"waits,omitempty" jsonschema:"maxItems=20"`
+}
+
+// SinkWait says why a sink, or one of its partitions, makes no progress.
+type SinkWait struct {
+	// The broker keeps the first 2,000 bytes.
+	Reason string `json:"reason"`
+	// The partition's name. Absent if the whole sink waits.
+	Partition *string `json:"partition,omitempty"`
+	// The offset of the record that waits. Absent if the whole sink waits.
+	Offset *int64 `json:"offset,omitempty" jsonschema:"minimum=0"`
+	// How long the wait has lasted.
+	WaitedMs int64 `json:"waitedMs" jsonschema:"optional,minimum=0"`
+}
