@@ -81,25 +81,28 @@ func golang(folder string) func(context.Context, kit) ([]string, []string, error
 	}
 }
 
-// java compiles the sources in a subdirectory against the jars of its pom.xml.
+// java runs a class of a subdirectory.
 func java(folder, main string, properties ...string) func(context.Context, kit) ([]string, []string, error) {
 	return func(ctx context.Context, k kit) ([]string, []string, error) {
-		source := filepath.Join(k.source, folder)
-		jars, err := jarsOf(ctx, k, folder, properties...)
-		if err != nil {
-			return nil, nil, err
-		}
-		classes, err := os.MkdirTemp(k.work, folder)
-		if err != nil {
-			return nil, nil, err
-		}
-		cmd := exec.CommandContext(ctx, "javac", "-nowarn", "-d", classes, "-cp", jars,
-			"-sourcepath", source+":"+filepath.Join(k.source, "java"), filepath.Join(source, main+".java"))
-		if err := clientinstall.Run(cmd); err != nil {
-			return nil, nil, err
-		}
-		return []string{"java", "-XX:TieredStopAtLevel=1", "-Xmx256m", "-cp", classes + ":" + jars, main}, nil, nil
+		classPath, err := compileJava(ctx, k, folder, main, properties...)
+		return []string{"java", "-XX:TieredStopAtLevel=1", "-Xmx256m", "-cp", classPath, main}, nil, err
 	}
+}
+
+// compileJava compiles a class of a subdirectory against the jars of its pom.xml, and returns the class path.
+func compileJava(ctx context.Context, k kit, folder, class string, properties ...string) (string, error) {
+	source := filepath.Join(k.source, folder)
+	jars, err := jarsOf(ctx, k, folder, properties...)
+	if err != nil {
+		return "", err
+	}
+	classes, err := os.MkdirTemp(k.work, folder)
+	if err != nil {
+		return "", err
+	}
+	cmd := exec.CommandContext(ctx, "javac", "-nowarn", "-d", classes, "-cp", jars,
+		"-sourcepath", source+":"+filepath.Join(k.source, "java"), filepath.Join(source, class+".java"))
+	return classes + ":" + jars, clientinstall.Run(cmd)
 }
 
 // withJars builds a Go module that runs Java programs. The jars of the module's pom.xml are passed
