@@ -31,7 +31,10 @@
 // runs it, against both Queen and Apache Kafka.
 //
 // Debezium needs a database with logical decoding, so a test runs those steps of connect, with the recipe
-// of docs/debezium.md.
+// of docs/debezium.md. Another test sends Debezium's change events through queen sink, in each format. With
+// -update, it saves the records that the sink's quick tests replay:
+//
+//	go test -tags clients -run ThroughTheSink ./compat/clients -update
 //
 // confluent-serializers is not in the matrix. `make clients` runs it with Apicurio
 // Registry, and checks how the console and queen consume decode its messages.

@@ -1,5 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- A Kafka Connect worker with the file connectors. The property debezium.version adds Debezium. -->
+<!-- A Kafka Connect worker with the file connectors. The property debezium.version adds Debezium,
+     and apicurio.version adds what ConfluentAvroConverter.java needs. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>queenmq.compat</groupId>
@@ -39,6 +40,21 @@
           <groupId>io.debezium</groupId>
           <artifactId>debezium-connector-postgres</artifactId>
           <version>${debezium.version}</version>
+        </dependency>
+      </dependencies>
+    </profile>
+    <profile>
+      <id>avro</id>
+      <activation>
+        <property>
+          <name>apicurio.version</name>
+        </property>
+      </activation>
+      <dependencies>
+        <dependency>
+          <groupId>io.apicurio</groupId>
+          <artifactId>apicurio-registry-utils-converter</artifactId>
+          <version>${apicurio.version}</version>
         </dependency>
       </dependencies>
     </profile>
