@@ -59,6 +59,9 @@ type Diagnosis struct {
 	WorkerWarnings    []WorkerWarning // nil if SchemaErr or WorkerWarningsErr is set
 	WorkerWarningsErr error
 
+	WaitingSinks    []WaitingSink // nil if SchemaErr or WaitingSinksErr is set
+	WaitingSinksErr error
+
 	FailingTasks    []FailingTask // nil if SchemaErr or FailingTasksErr is set
 	FailingTasksErr error
 
@@ -153,6 +156,8 @@ func Diagnose(ctx context.Context, cfg Config) (*Diagnosis, error) {
 		d.Jobs, d.JobsErr = pgx.CollectRows(jobs, pgx.RowToStructByPos[GroupJobs])
 		workers, _ := conn.Query(ctx, workerWarningsAllSQL.text) // CollectRows returns the error
 		d.WorkerWarnings, d.WorkerWarningsErr = pgx.CollectRows(workers, pgx.RowToStructByPos[WorkerWarning])
+		sinks, _ := conn.Query(ctx, sinksWaitingSQL.text, sinksWaitingSQL.bind(namedArgs{{"topic", ""}})...) // CollectRows returns the error
+		d.WaitingSinks, d.WaitingSinksErr = pgx.CollectRows(sinks, pgx.RowToStructByPos[WaitingSink])
 		tasks, _ := conn.Query(ctx, failingTasksSQL.text, failingTasksSQL.bind(namedArgs{{"dead_ms", BrokerDeadAfter.Milliseconds()}})...) // CollectRows returns the error
 		d.FailingTasks, d.FailingTasksErr = pgx.CollectRows(tasks, pgx.RowTo[FailingTask])
 		d.IdleGroups, d.IdleGroupsErr = readIdleGroups(ctx, conn, idlePartitionsMax)

@@ -19,6 +19,8 @@ type JobGroup struct {
 	Offsets bool // it has committed offsets; only checked without a subscription, and in a topic
 	Kafka   bool // Kafka consumers read for it, and keep their own positions
 	Others  bool // it has no subscription, and the queue has another group
+	// SinkWaits holds the longest waits that the group's sinks have reported for records. Each has a partition and an offset.
+	SinkWaits []SinkWait
 }
 
 // JobGroup describes a group, or returns ErrNotFound if the queue is deleted.

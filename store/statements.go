@@ -403,6 +403,9 @@ var (
 	receiptsPurgeSQL    = statement("receipts_purge", kindPoll, poolAdmin, "delete old receipts")
 	receiptsAmongSQL    = statement("receipts_among", kindRead, poolRead, "read receipts")
 	receiptsOfLeaseSQL  = statement("receipts_of_lease", kindRead, poolRead, "find canceled jobs")
+	sinkStartSQL        = statement("sink_start", kindWrite, poolAdmin, "start a sink")
+	sinkReportSQL       = statement("sink_report", kindLocal, poolAdmin, "store a sink's report")
+	sinksWaitingSQL     = statement("sinks_waiting", kindRead, poolRead, "list waiting sinks")
 )
 
 // The statements of query/registry.sql.

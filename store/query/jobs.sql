@@ -3,13 +3,16 @@
 -- name: job_group
 -- Group @group in @queue: its kind, or '' without a subscription; whether it is paused; whether it has cursors there, checked only
 -- without a subscription or in a topic; whether Kafka consumers read for it; and, without a subscription, whether the queue has
--- another group. @slot and @id are the slot and id of the Kafka consumer group of that name. Indexes: those of group_has_cursor.
+-- another group; and up to 100 records at which its sinks wait. @slot and @id are the slot and id of the Kafka consumer group of that
+-- name. Indexes: those of group_has_cursor and sink_waits.
 SELECT COALESCE(b.kind, ''), b.paused_at IS NOT NULL, c.offsets,
        COALESCE(b.kind, 'ordered') = 'ordered' AND (group_members(@slot, @id) > 0 OR group_protocol(@queue, @group) = 'kafka'),
        b.kind IS NULL AND (
            EXISTS (SELECT FROM subscriptions x WHERE x.queue_id = @queue)
            OR EXISTS (SELECT FROM (SELECT x.id FROM log_partitions x WHERE x.queue_id = @queue ORDER BY x.number LIMIT 1000) p
-                       CROSS JOIN LATERAL (SELECT FROM cursors x WHERE x.partition_id = p.id AND x.group_name <> @group LIMIT 1) other))
+                       CROSS JOIN LATERAL (SELECT FROM cursors x WHERE x.partition_id = p.id AND x.group_name <> @group LIMIT 1) other)),
+       (SELECT jsonb_agg(w.wait)
+          FROM (SELECT x.wait FROM sink_waits(q.name) x WHERE x.group_name = @group AND x.wait ? 'offset' ORDER BY x.waited_ms DESC LIMIT 100) w)
   FROM queues q
   LEFT JOIN LATERAL (SELECT x.kind, x.paused_at FROM subscriptions x WHERE x.queue_id = q.id AND x.group_name = @group LIMIT 1) b ON true
  CROSS JOIN LATERAL (SELECT CASE WHEN b.kind IS NULL OR b.kind = 'ordered' AND q.fixed THEN group_has_cursor(@queue, @group, true) ELSE false END AS offsets OFFSET 0) c

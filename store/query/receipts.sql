@@ -39,3 +39,17 @@ SELECT o FROM unnest(@offsets::bigint[]) o, job_receipt(@partition, @group, o)
 -- The jobs of the statement jobs_canceled, and whether each has a receipt. Locks: none. Indexes: the primary keys.
 SELECT d.message_id AS id, d.partition_id, d.record_offset AS offset, EXISTS (SELECT FROM job_receipt(d.partition_id, d.group_name, d.record_offset)) AS completed
   FROM canceled_deliveries d WHERE d.holder = @lease ORDER BY d.partition_id, d.group_name, d.record_offset
+
+-- name: sink_start
+-- The call of sink_start.
+SELECT verdict, groups
+  FROM sink_start(p_topic => @topic, p_group => @group, p_kind => @kind, p_oid => @oid, p_name => @name,
+                  p_default => @default, p_fallback => @fallback, p_allowed => @allowed)
+
+-- name: sink_report
+-- The call of sink_report.
+SELECT FROM sink_report(p_topic => @topic, p_group => @group, p_instance => @instance, p_waits => @waits, p_reports_max => @reports_max)
+
+-- name: sinks_waiting
+-- The call of sinks_waiting.
+SELECT topic, group_name AS group, waits, longest FROM sinks_waiting(p_topic => @topic)

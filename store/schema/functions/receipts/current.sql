@@ -28,6 +28,32 @@ CREATE TABLE job_generations (
     CONSTRAINT job_generations_pkey PRIMARY KEY (partition_id, group_name, first_offset)
 );
 
+-- sink_targets, one row: a table or function to which a group writes a topic, or has written it.
+CREATE TABLE sink_targets (
+    topic text COLLATE "C" NOT NULL,
+    group_name text COLLATE "C" NOT NULL,
+    home text COLLATE "C" NOT NULL,  -- identifies the database in which target_oid is valid
+    kind text NOT NULL,  -- 'table' or 'function'
+    target_oid oid NOT NULL,  -- no regclass, which a restore without the application's schema could not read
+    name text NOT NULL,  -- qualified and quoted
+    former boolean NOT NULL DEFAULT false,  -- the group has gone on to another target
+    seen_at timestamptz NOT NULL,  -- when the group was last known to be in use
+    queue_id bigint,  -- the topic's at that time
+    CONSTRAINT sink_targets_pkey PRIMARY KEY (topic, group_name, home, kind, target_oid)
+);
+CREATE INDEX sink_targets_seen ON sink_targets (seen_at);
+
+-- sink_reports, one row: the waits of one process of a sink.
+CREATE TABLE sink_reports (
+    topic text COLLATE "C" NOT NULL,
+    instance uuid NOT NULL,
+    group_name text COLLATE "C" NOT NULL,  -- empty if the sink does not know it yet
+    waits jsonb NOT NULL,  -- an array of store.SinkWait
+    reported_at timestamptz NOT NULL,
+    CONSTRAINT sink_reports_pkey PRIMARY KEY (topic, instance)
+);
+CREATE INDEX sink_reports_time ON sink_reports (reported_at);
+
 -- Completes one job and stores its result when the caller's transaction commits, or raises an error. The result is jsonb, json
 -- or JSON text. An overload for each would make a call with an untyped parameter ambiguous.
 CREATE FUNCTION complete(lease_id text, partition_id bigint, record_offset bigint)
