@@ -196,6 +196,7 @@ func (e *Services) buildServices(cfg Config) {
 		DB: cfg.DB, Retrier: e.retrier, Catalog: e.Catalog, Reader: e.Reader, Responses: e.responseBudget, Shares: e.RecordLocks, DeadLetters: e.DeadLetterQueue,
 		Outbox: e.outbox, Timers: e.Scheduler, OnChange: e.jobChanged, OnResume: e.groupResumed,
 	})
+	e.Sinks = jobs.NewSinks(cfg.DB, e.retrier)
 	e.receipts = jobs.NewReceipts(jobs.ReceiptsConfig{DB: cfg.DB, Jobs: e.Control, Active: e.Registry.DrainsOutbox, CallTimeout: cfg.CallTimeout, Registry: cfg.Registry})
 	e.Router = forward.New(forward.Config{
 		Local: e, Delivery: e.Leases, Log: cfg.Log, Registry: cfg.Registry, Brokers: e.Registry, Catalog: e.Catalog, Responses: e.responseBudget,

@@ -60,6 +60,7 @@ type Services struct {
 	*jobs.DeadLetterQueue
 	*jobs.Control
 	*jobs.WorkerCheck
+	*jobs.Sinks
 	*maintenance.Retention
 
 	// Router runs the pushes, pops and acks of HTTP clients at their queue's preferred broker.

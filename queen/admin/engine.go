@@ -67,6 +67,10 @@ type Engine interface {
 	TimerQueues(ctx context.Context, keep func(queue string) bool) ([]string, error)
 	CountTimers(ctx context.Context, queues []string) ([]store.TimerCount, error)
 
+	StartSink(ctx context.Context, s *store.SinkStart) (store.SinkStarted, error)
+	ReportSink(ctx context.Context, r *store.SinkReport) error
+	WaitingSinks(ctx context.Context, topic string) []store.WaitingSink
+
 	CheckMirror(ctx context.Context, s queentype.MirrorSpec) error
 	BeginMirror(ctx context.Context, s queentype.MirrorSpec) error
 	Import(ctx context.Context, items []queentype.ImportItem) ([]queentype.Imported, error)

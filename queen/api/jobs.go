@@ -26,7 +26,7 @@ type Job struct {
 	// Its deliveries so far. It is 0 for a finished job, and for a dead letter that release 0.8.0 or an older one has stored.
 	Attempts int `json:"attempts" jsonschema:"minimum=0"`
 	Failures int `json:"failures" jsonschema:"minimum=0"`
-	// The latest error that a consumer reported, that its lease expired, or a dead letter's reason.
+	// The latest error that a consumer reported, that its lease expired, why a sink waits for it, or a dead letter's reason.
 	LastError string `json:"lastError,omitempty"`
 	// Its latest failure or expired lease. Absent without one, and if the time is not known.
 	FailedAt *Time `json:"failedAt,omitempty"`

@@ -56,7 +56,7 @@ type Job struct {
 	// Attempts counts the deliveries. It is 0 for a finished job, and for a dead letter that 0.8.0 or an older release has stored.
 	Attempts  int
 	Failures  int
-	LastError string    // the latest that a consumer reported, or that its lease expired
+	LastError string    // the latest that a consumer reported, that its lease expired, or why a sink waits for it
 	FailedAt  time.Time // its latest failure or expired lease; zero if there is none, or it is not known
 	NextRun   time.Time // the end of its delay; zero without one
 	LeaseEnd  time.Time // zero unless it is running

@@ -64,7 +64,8 @@ type overviewResponse struct {
 	IdleGroups []idleGroup       `json:"idleGroups,omitempty"`
 	Storage    *store.StorageUse `json:"storage,omitempty"`
 	// KeyDisagreements names the topics whose writers disagree on the partition of a key.
-	KeyDisagreements []string `json:"keyDisagreements,omitempty"`
+	KeyDisagreements []string      `json:"keyDisagreements,omitempty"`
+	WaitingSinks     []waitingSink `json:"waitingSinks,omitempty"`
 }
 
 // idleGroupsListed limits the idle groups of an overview.
@@ -77,15 +78,17 @@ type idleGroup struct {
 	Warning string `json:"warning"`
 }
 
-// withReports adds the latest use of storage, the counts of failing jobs and dead letters, and the idle groups, if there are any.
+// withReports adds the latest use of storage, the counts of failing jobs and dead letters, the waiting sinks and the idle groups, if there are any.
 func (s *Server) withReports(ctx context.Context, x *exchange, o api.Overview) overviewResponse {
 	ctx, cancel := context.WithTimeout(ctx, jobCountWait)
 	defer cancel()
 	disagreements := s.engine.KeyDisagreements(ctx, 0)
+	sinks := x.caller.WaitingSinks(ctx, "")
 	health, _ := s.engine.DatabaseHealth(ctx)
 	out := overviewResponse{Overview: o, Storage: queentype.StorageSeen(health.Storage, func(queue string) bool {
 		return x.caller.Can(admin.DescribeQueue, queue, "")
 	})}
+	out.WaitingSinks = convert(sinks, apiWaitingSink)
 	for _, d := range disagreements {
 		if x.caller.Can(admin.DescribeQueue, d.Queue, "") {
 			out.KeyDisagreements = append(out.KeyDisagreements, d.Queue)

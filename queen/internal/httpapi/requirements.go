@@ -69,6 +69,7 @@ var accessErrors = []errorRow{
 	{err: access.ErrRevoked, status: http.StatusUnauthorized, word: "unauthorized"},
 	{err: access.ErrDenied, status: http.StatusForbidden, word: "forbidden"},
 	{err: admin.ErrNotServed, status: http.StatusNotFound, word: "not_served"},
+	{err: admin.ErrSinkConflict, status: http.StatusConflict, word: "sink_conflict"},
 	{err: access.ErrNotFound, status: http.StatusNotFound, word: "unknown_user"},
 	{err: access.ErrUserExists, status: http.StatusConflict, word: "user_exists"},
 	{err: access.ErrBadCredential, status: http.StatusBadRequest, word: "invalid_credential"},

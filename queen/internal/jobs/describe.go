@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -46,6 +47,7 @@ func (s *scope) job(p place, row *store.JobRow, m *queentype.StoredMessage) quee
 		State: queentype.JobState(row.State), Attempts: row.Deliveries, Failures: row.Failures, LastError: row.LastError, DeadLetterID: row.Letter,
 		FailedAt: dbcall.TimeOrZero(row.FailedAt),
 	}
+	j.LastError = cmp.Or(s.sinkReason(&j), j.LastError)
 	if j.State == queentype.JobHeld && j.LastError == "" {
 		j.LastError = fmt.Sprintf("not completed after %d deliveries", j.Attempts)
 	}

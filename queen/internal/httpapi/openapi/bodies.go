@@ -57,6 +57,8 @@ type Overview struct {
 	DeadLetters int64 `json:"deadLetters,omitempty" jsonschema:"minimum=1"`
 	// Up to 20 groups that have not read a queue for 15 minutes, and so keep its completed messages. Absent without any.
 	IdleGroups []IdleGroup `json:"idleGroups,omitempty"`
+	// Up to 100 groups whose sinks have reported in the last minute that they wait, the longest wait first. Absent without any.
+	WaitingSinks []WaitingSink `json:"waitingSinks,omitempty"`
 	// The use of --max-storage, in bytes. Cached for at least 5 seconds. Absent without a limit.
 	Storage StorageUse `json:"storage,omitempty"`
 }
@@ -68,6 +70,15 @@ type IdleGroup struct {
 	// The messages that another group has finished.
 	Kept int64 `json:"kept" jsonschema:"minimum=1"`
 	// It ends with the command that removes the group.
+	Warning string `json:"warning"`
+}
+
+// WaitingSink is a group of `queen sink` that makes no progress in a queue, or in some of its partitions.
+type WaitingSink struct {
+	Queue string `json:"queue" jsonschema:"ref=Name"`
+	// Absent if the sink has not found its table yet.
+	ConsumerGroup string `json:"consumerGroup,omitempty"`
+	// It ends with the reason, if the caller may read the queue.
 	Warning string `json:"warning"`
 }
 

@@ -415,6 +415,18 @@ var subjects = []subject{
 			request: body{of: MirrorReports{}}, response: body{of: struct{}{}, about: "The reports are stored."},
 		},
 	}},
+	{"sinks", "These routes are only for the command queen sink. Any release may change or remove them.", []operation{
+		{
+			route: "POST /api/v1/sinks/start", id: "startSink", summary: "Choose and record a sink's group. Only for queen sink.",
+			about:   "It may be repeated. If no group is safe, the response is a 409 with the code sink_conflict.",
+			request: body{of: api.SinkStart{}}, response: body{of: api.SinkStarted{}, about: "The group."},
+		},
+		{
+			route: "POST /api/v1/sinks/report", id: "reportSink", summary: "Record why a sink waits. Only for queen sink.",
+			about:   "A report counts for a minute.",
+			request: body{of: api.SinkReport{}}, response: body{of: struct{}{}, about: "The report is stored."},
+		},
+	}},
 	{"overview", "Statistics, computed in the database on demand.", []operation{
 		{
 			route: "GET /api/v1/resources/overview", id: "overview", summary: "Get totals for the whole cluster.",
