@@ -17,6 +17,7 @@ import (
 
 	"queenmq/compat/broker"
 	"queenmq/compat/testkit/poll"
+	"queenmq/queen/client"
 )
 
 // submatches returns the first group of each match.
@@ -112,9 +113,18 @@ func TestDashboardAndAlertsNameExistingMetrics(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	api, err := client.New(client.Config{URL: url})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer api.Close()
+	const waiting = `{"topic":"orders","consumerGroup":"sink","instance":"00000000-0000-0000-0000-000000000001","waits":[{"reason":"why"}]}`
 	var scrape string
 	// On a slow machine, the first scrape returns before PostgreSQL has been read.
 	poll.Until(t, "a scrape with the topics and the use of storage", func() bool {
+		if _, err := api.Do(t.Context(), http.MethodPost, "/api/v1/sinks/report", []byte(waiting)); err != nil {
+			t.Fatal(err)
+		}
 		res, err := http.Get(url + "/metrics")
 		if err != nil {
 			t.Fatal(err)
@@ -125,7 +135,8 @@ func TestDashboardAndAlertsNameExistingMetrics(t *testing.T) {
 			t.Fatal(err)
 		}
 		scrape = string(body)
-		return strings.Contains(scrape, "\nqueen_consumergroup_idle_kept_messages{") && strings.Contains(scrape, "\nqueen_storage_free_bytes ")
+		return strings.Contains(scrape, "\nqueen_consumergroup_idle_kept_messages{") && strings.Contains(scrape, "\nqueen_storage_free_bytes ") &&
+			strings.Contains(scrape, "\nqueen_sink_waiting_seconds{")
 	})
 	if n := strings.Count(scrape, `topic="orders"`); n > 16 {
 		t.Errorf("%d series with a topic label, want at most the limit of 16", n)

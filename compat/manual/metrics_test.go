@@ -81,14 +81,17 @@ func TestManualListsTheMetrics(t *testing.T) {
 	current.run(t, t.TempDir(), p, current.consoleExamples(t, page))
 	duplicate := map[string]any{"type": "push", "queue": "sensors", "transactionId": "reading-1", "payload": 1}
 	harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/transaction", map[string]any{"operations": []any{duplicate}}, nil, http.StatusOK)
+	waiting := map[string]any{"topic": "kept", "consumerGroup": "sink", "instance": "00000000-0000-0000-0000-000000000001", "waits": []any{map[string]any{"reason": "why"}}}
 	var body []byte
-	poll.Until(t, "the size of the largest topic, and an idle group", func() bool {
+	poll.Until(t, "the size of the largest topic, an idle group and a waiting sink", func() bool {
+		harness.Call(t.Context(), t, p, http.MethodPost, "/api/v1/sinks/report", waiting, nil, http.StatusOK)
 		status, text, err := harness.Try(t.Context(), p, http.MethodGet, "/metrics", nil)
 		if err != nil || status != http.StatusOK {
 			t.Fatalf("GET /metrics: status %d, %v", status, err)
 		}
 		body = text
-		return strings.Contains(string(body), "queen_storage_topic_bytes{") && strings.Contains(string(body), "queen_consumergroup_idle_kept_messages{")
+		return strings.Contains(string(body), "queen_storage_topic_bytes{") && strings.Contains(string(body), "queen_consumergroup_idle_kept_messages{") &&
+			strings.Contains(string(body), "queen_sink_waiting_seconds{")
 	})
 	const begin, end = "<!-- generated: metrics -->\n\n", "\n<!-- /generated -->"
 	before, rest, _ := strings.Cut(text, begin)

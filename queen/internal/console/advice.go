@@ -2,6 +2,7 @@ package console
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"time"
 
@@ -86,6 +87,22 @@ func (r *request) KeyWarnings(queue int64) (list []advice) {
 			problem, fix := queentype.ExplainKeyDisagreement(&d)
 			list = append(list, advice{Text: "The " + problem + ". To fix that, " + fix})
 		}
+	}
+	return list
+}
+
+const sinkWarningsShown = 3
+
+// SinkWarnings returns the warnings about the sinks that have waited longest. An empty name selects all topics.
+func (r *request) SinkWarnings(topic string) (list []advice) {
+	sinks := r.caller.WaitingSinks(r.ctx, topic)
+	for _, s := range sinks[:min(len(sinks), sinkWarningsShown)] {
+		problem, fix := queentype.ExplainWaitingSink(&s)
+		// adviceOf would present a part of the client's text as a command.
+		list = append(list, advice{Text: "The " + strings.TrimSuffix(escapeInvisible(problem), ".") + ". To fix that, " + fix + "."})
+	}
+	if more := len(sinks) - sinkWarningsShown; more > 0 {
+		list = append(list, advice{Text: fmt.Sprintf("Further sinks that wait: %d. To list more, run:", more), Command: "queen doctor"})
 	}
 	return list
 }

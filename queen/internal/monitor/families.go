@@ -28,6 +28,7 @@ var (
 	groupExpiredJobs = gauge("queen_consumergroup_expired_jobs", "A group's unfinished jobs that retention has deleted in the last hour; absent without any.", "consumergroup", "topic")
 	groupHeldJobs    = gauge("queen_consumergroup_held_jobs", "A group's jobs that are held after their last failure; absent without any.", "consumergroup", "topic")
 	groupIdleKept    = gauge("queen_consumergroup_idle_kept_messages", "Completed messages that are kept for a group that has not read them for 15 minutes; absent without any.", "consumergroup", "topic")
+	sinkWaiting      = gauge("queen_sink_waiting_seconds", "The longest wait that `queen sink` reports for a group in a topic; absent without any. The group is empty until the sink has found its table.", "consumergroup", "topic")
 	groupFailuresMax = gauge("queen_consumergroup_job_failures_max", "The most failures of one of a group's unfinished messages; absent without any.", "consumergroup", "topic")
 )
 
@@ -100,7 +101,7 @@ var (
 var families = []family{
 	brokerCount, brokerInfo, topicPartitions, partitionEnd, partitionStart, groupOffset, groupOffsetSum,
 	groupLag, groupLagSum,
-	topicMessages, topicBytes, topicSize, topicAge, topicDeadLetters, groupAge, groupPaused, groupFailingJobs, groupHeldJobs, groupExpiredJobs, groupIdleKept, groupFailuresMax,
+	topicMessages, topicBytes, topicSize, topicAge, topicDeadLetters, groupAge, groupPaused, groupFailingJobs, groupHeldJobs, groupExpiredJobs, groupIdleKept, groupFailuresMax, sinkWaiting,
 	allTopics, allPartitions, allDeadLetters, omittedSeries, refreshedAt,
 	outboxPending, outboxAge, outboxFailed, timersPending, timersFailing, timersOverdue,
 	mirroredTopics, stoppedMirrors, oldestReport, mirrorLag, mirrorReportAge, mirrorStopped,

@@ -38,10 +38,11 @@ func (svc *Monitor) readTopics(ctx context.Context) (s topicSample, err error) {
 	}
 	largest, omittedLargest := svc.addLargestTopics(ctx, &s)
 	idle, omittedIdle := svc.addIdleGroups(ctx, &s)
-	used += largest + idle
+	sinks, omittedSinks := svc.addWaitingSinks(ctx, &s)
+	used += largest + idle + sinks
 	jobs, omitted := s.addJobs(svc.cfg.SeriesMax - used)
 	selected := selectSeries(s.usage, svc.cfg.SeriesMax-used-jobs)
-	selected.omittedGroup += omitted + omittedIdle
+	selected.omittedGroup += omitted + omittedIdle + omittedSinks
 	selected.omittedTopic += omittedLargest
 	s.addTotals(selected)
 	err = s.addPartitions(ctx, svc.cfg.Lag, selected)

@@ -57,6 +57,7 @@ func (c *statusCommand) Run(env *command.Env) error {
 		t.add("Messages", itoa(overview.TotalMessages))
 		t.add("Unconsumed", itoa(overview.PendingMessages))
 		addFailingJobs(t, totals)
+		addWaitingSinks(t, totals)
 		addKeyDisagreements(t, totals)
 		addIdleGroups(t, totals)
 		addStorage(t, totals)
@@ -86,6 +87,22 @@ func addFailingJobs(t *table, overview []byte) {
 	}
 	if got.DeadLetters > 0 {
 		t.add("Dead letters", itoa(got.DeadLetters)+"; queen dlq list QUEUE shows them")
+	}
+}
+
+// waitingSinksShown limits the sinks that addWaitingSinks names.
+const waitingSinksShown = 5
+
+// addWaitingSinks adds the sinks that have waited longest, with their reasons.
+func addWaitingSinks(t *table, overview []byte) {
+	var got struct{ WaitingSinks []struct{ Warning string } }
+	_ = json.Unmarshal(overview, &got) // the client has decoded it once
+	sinks := got.WaitingSinks
+	for _, s := range sinks[:min(len(sinks), waitingSinksShown)] {
+		t.add("Waiting sink", s.Warning)
+	}
+	if more := len(sinks) - waitingSinksShown; more > 0 {
+		t.add("Waiting sink", "further sinks that wait: "+itoa(more))
 	}
 }
 

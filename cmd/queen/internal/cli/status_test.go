@@ -27,3 +27,15 @@ func TestStatusOfABrokerThatIsNotReady(t *testing.T) {
 		}
 	}
 }
+
+func TestStatusShowsWhySinksWaitAsPlainText(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, `{"waitingSinks":[{"warning":"no column \u001b[2J"},{},{},{},{},{},{}]}`)
+	}))
+	defer server.Close()
+	code, out, log := runQueen("status", "--url", server.URL, "-o", "table")
+	if code != 0 || !strings.Contains(out, "no column") || strings.Contains(out, "\x1b") || !strings.Contains(out, "further sinks that wait: 2") {
+		t.Errorf("code %d, stdout %q, stderr %s", code, out, log)
+	}
+}

@@ -43,6 +43,7 @@ var checks = []check{
 	{"bloat", needsDatabase, checkBloat},
 	{"tasks", needsSchema, checkTasks},
 	{"partitioners", needsSchema, checkPartitioners},
+	{"sinks", needsSchema, checkSinks},
 	{"outbox", needsSchema, checkOutbox},
 	{"timers", needsSchema, checkTimers},
 	{"jobs", needsSchema, checkJobs},

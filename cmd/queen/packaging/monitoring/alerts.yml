@@ -248,6 +248,15 @@ groups:
           summary: "Timers cannot store their messages"
           description: "queen timer list names the queues, and queen timer list QUEUE --failing gives the reasons."
 
+      - alert: QueenSinkWaiting
+        expr: max by (job, consumergroup, topic) (queen_sink_waiting_seconds) > 120
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A sink of topic {{ $labels.topic }} has waited for five minutes"
+          description: "queen status gives the reason. The sink continues by itself once the cause is removed, but the topic's retention applies meanwhile."
+
       - alert: QueenMirrorStopped
         expr: max by (job) (queen_mirror_stopped_topics) > 0
         for: 2m
