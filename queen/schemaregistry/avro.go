@@ -39,7 +39,12 @@ func compileAvro(s *sources, size *format.Size) (func(*output, []byte) error, er
 	if len(roots) == 0 {
 		return nil, first
 	}
-	return func(out *output, payload []byte) error { return decodeAnyAvro(out, roots, payload) }, nil
+	connect := connectTypeOf(roots[0])
+	return func(out *output, payload []byte) error {
+		err := decodeAnyAvro(out, roots, payload)
+		out.connect = connect
+		return err
+	}, nil
 }
 
 // decodeAnyAvro uses the first type that fits the payload. Otherwise it returns the first error.

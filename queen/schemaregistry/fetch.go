@@ -44,8 +44,8 @@ func (r *Registry) fetch(ctx context.Context, id format.SchemaID, given *format.
 	if root.Schema == "" {
 		return nil, errors.New("the registry's response has no schema; " + r.advice.path)
 	}
-	if root.Type == sr.TypeJSON { // JSON is decoded without its schema
-		return &sources{root: sr.Schema{Type: root.Type}}, nil
+	if root.Type == sr.TypeJSON { // JSON is decoded without the schema's references
+		return &sources{root: root, textBytes: len(root.Schema)}, nil
 	}
 	s := &sources{root: root}
 	// A reference stays valid after its subject is soft-deleted.

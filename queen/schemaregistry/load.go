@@ -97,7 +97,7 @@ func compile(sources *sources) (s *schema, err error) {
 		s.format, s.indexed = "Protobuf", true
 		s.decode, err = compileProtobuf(sources, size)
 	default:
-		s.format, s.decode = "JSON Schema", decodeJSON
+		s.format, s.decode = "JSON Schema", compileJSON(sources.root.Schema)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("the %s schema is invalid: %.300s", s.format, err.Error())

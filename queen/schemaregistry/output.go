@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/shopspring/decimal"
 )
 
 // Limits of decoding one key or value.
@@ -30,6 +32,9 @@ type output struct {
 	text     []byte
 	depth    int
 	replaced bool // a string was not valid Unicode
+
+	fields  []string     // see Decoded.Fields
+	connect *ConnectType // see Decoded.Connect
 }
 
 func (o *output) full() bool { return len(o.text) > bytesMax }
@@ -73,6 +78,10 @@ func (o *output) bool(b bool)     { o.text = strconv.AppendBool(o.text, b) }
 // string escapes only what JSON requires, and replaces invalid UTF-8.
 func (o *output) string(s string) {
 	o.raw(`"`)
+	if !strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r == '"' || r == '\\' || r == utf8.RuneError }) {
+		o.text = append(append(o.text, s...), '"')
+		return
+	}
 	o.replaced = o.replaced || !utf8.ValidString(s)
 	for _, r := range s {
 		switch i := strings.IndexRune("\"\\\n\r\t", r); {
@@ -116,12 +125,13 @@ func decimalFits(unscaled []byte, scale int) bool {
 }
 
 // decimal writes a big-endian two's complement number as a string, which no reader rounds.
-func (o *output) decimal(unscaled []byte, scale int) {
-	n, sign := new(big.Int).SetBytes(unscaled), ""
+func (o *output) decimal(unscaled []byte, scale int) { o.string(DecimalText(unscaled, scale)) }
+
+// DecimalText returns a big-endian two's complement number, divided by 10 to the power of scale. The caller limits both.
+func DecimalText(unscaled []byte, scale int) string {
+	n := new(big.Int).SetBytes(unscaled)
 	if len(unscaled) > 0 && unscaled[0] >= 0x80 {
-		n, sign = n.Sub(new(big.Int).Lsh(big.NewInt(1), uint(8*len(unscaled))), n), "-"
+		n.Sub(n, new(big.Int).Lsh(big.NewInt(1), uint(8*len(unscaled))))
 	}
-	digits := fmt.Sprintf("%0*d", scale+1, n)
-	point := len(digits) - scale
-	o.string(sign + strings.TrimSuffix(digits[:point]+"."+digits[point:], "."))
+	return decimal.NewFromBigInt(n, int32(-scale)).StringFixed(int32(max(scale, 0)))
 }

@@ -99,6 +99,9 @@ func (d *protobufDecoder) fields(m protoreflect.Message) error {
 	for i := range fields.Len() {
 		field := fields.Get(i)
 		if field.HasPresence() && !m.Has(field) {
+			if d.out.depth == 1 {
+				d.out.fields = append(d.out.fields, string(field.Name()))
+			}
 			continue
 		}
 		if err := cmp.Or(d.out.name(string(field.Name())), d.field(field, m.Get(field))); err != nil {

@@ -42,6 +42,11 @@ type Decoded struct {
 	JSON       []byte // on one line
 	Replaced   bool   // JSON has U+FFFD in place of a part of a string that is not valid Unicode
 	Err        error  // has no credentials, but may quote a schema
+
+	// Fields includes each field that the schema has at its top level and that JSON omits.
+	Fields []string
+	// Connect is set for Avro from Kafka Connect.
+	Connect *ConnectType
 }
 
 // SchemaName names the schema in a message.
@@ -104,7 +109,7 @@ func (r *Registry) DecodeWithSchema(ctx context.Context, given *format.Resolved,
 	}
 	var out output
 	d.Format, out, d.Err = r.decode(ctx, frame, given)
-	d.JSON, d.Replaced = out.text, out.replaced
+	d.JSON, d.Replaced, d.Fields, d.Connect = out.text, out.replaced, out.fields, out.connect
 	return d
 }
 
@@ -127,7 +132,7 @@ func (s *schema) toJSON(payload []byte) (output, error) {
 	if len(payload) > bytesMax {
 		return output{}, errTooLarge
 	}
-	var out output
+	out := output{text: make([]byte, 0, min(2*len(payload)+64, 4096))}
 	err := s.decode(&out, payload)
 	switch {
 	case out.full() || errors.Is(err, errTooLarge):
@@ -138,6 +143,17 @@ func (s *schema) toJSON(payload []byte) (output, error) {
 		return output{}, fmt.Errorf("the bytes do not match the schema: %.200s", err.Error())
 	}
 	return out, nil
+}
+
+// HasSubject reports whether a subject has a version with a schema id. It asks the registry each time.
+func (r *Registry) HasSubject(ctx context.Context, id int, subject string) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, r.timeout)
+	defer cancel()
+	subjects, err := r.client.SubjectsByID(sr.WithParams(ctx, sr.ShowDeleted), id)
+	if err != nil {
+		return false, r.explain(err, "the subjects of this schema")
+	}
+	return slices.Contains(subjects, subject), nil
 }
 
 // schema returns a schema from the cache or the registry.

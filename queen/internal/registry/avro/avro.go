@@ -25,6 +25,10 @@ type Type struct {
 	Logical  string   // the logical type, if it is known and valid
 	Scale    int      // of a decimal
 
+	// Layout sets these for a type from Kafka Connect.
+	ConnectName       string
+	ConnectParameters map[string]string
+
 	declaration
 	shortName string         // Name without its namespace
 	isError   bool           // the record is declared with the type "error"
@@ -95,6 +99,7 @@ func Layout(in format.Input, size *format.Size) (*Type, error) {
 	p := newParser(size)
 	root, err := p.parseInput(in)
 	for _, t := range p.types {
+		t.setConnect()
 		t.declaration, t.index = declaration{}, nil
 		for _, f := range t.Fields {
 			f.declaration = declaration{Name: f.Name}

@@ -40,3 +40,14 @@ func (f *Field) applyLogical() {
 	}
 	t.setLogical(f.properties)
 }
+
+// setConnect keeps the attributes with which Kafka Connect's converters describe a type.
+func (t *Type) setConnect() {
+	t.ConnectName, _ = t.properties["connect.name"].(string)
+	if parameters, ok := t.properties["connect.parameters"].(map[string]any); ok {
+		t.ConnectParameters = map[string]string{}
+		for name, value := range parameters {
+			t.ConnectParameters[name], _ = value.(string)
+		}
+	}
+}
