@@ -47,6 +47,7 @@ type exchange struct {
 type response struct {
 	status  int
 	body    []byte
+	binary  bool // body is not JSON
 	handler http.Handler
 	at      time.Time // when the data was computed, for the Age header; zero if it is current
 	// undelivered, if set, is called when the client is known not to have received the response: it
@@ -244,6 +245,8 @@ func (x *exchange) write(a response) {
 		h.Set("Content-Type", "application/json")
 		if x.route == registryRoute {
 			h.Set("Content-Type", rest.ContentType)
+		} else if a.binary {
+			h.Set("Content-Type", "application/octet-stream")
 		}
 		h.Set("Content-Length", strconv.Itoa(len(a.body)))
 	}

@@ -15,6 +15,7 @@ import (
 	"queenmq/queen/api"
 	"queenmq/queen/parse"
 	"queenmq/queen/queentype"
+	"queenmq/queen/sinkwire"
 )
 
 // noGroup is the API's name for the default group, which is used when a request names none. The
@@ -84,10 +85,15 @@ func (s *Server) pop(x *exchange) (response, error) {
 		return response{}, &failed
 	case err != nil:
 		return response{}, err
-	case len(got) == 0 && !acking && p.queues == nil:
+	case len(got) == 0 && !acking && p.queues == nil && !p.forSink:
 		return response{status: http.StatusNoContent}, nil
 	}
-	b := s.appendPopped(nil, &p, got)
+	var b []byte
+	if p.forSink {
+		b = appendSinkHead(nil, got)
+	} else {
+		b = s.appendPopped(nil, &p, got)
+	}
 	b = appendLeaseKind(b, got)
 	if within := s.engine.StartWithin(x.req.Context(), got); within > 0 {
 		b = appendInt(append(b, `,"startWithinMs":`...), within.Milliseconds())
@@ -98,6 +104,9 @@ func (s *Server) pop(x *exchange) (response, error) {
 		b = appendAckResults(append(b, `,"acknowledgments":`...), items, acked)
 	}
 	a := ok(append(b, '}'))
+	if p.forSink {
+		a.body, a.binary = sinkwire.Append(append(a.body, '\n'), got), true
+	}
 	if len(got) > 0 && got[0].LeaseID != uuid.Nil {
 		lease := got[0].LeaseID
 		a.undelivered = func() { s.router.Release(x.req.Context(), lease) }
@@ -163,6 +172,7 @@ type popParams struct {
 	fromEnd    bool
 	from       time.Time
 	autopilot  bool // the server chooses the limits and reports them in the response
+	forSink    bool // the response is that of package sinkwire
 
 	unorderedBatch int                  // see chooseLimits
 	queues         []queentype.PopQueue // from the body
@@ -245,6 +255,11 @@ func (p *popParams) set(name, v string) (err error) {
 	case "frames":
 		// The client offers to accept binary frames. Responding in JSON declines the offer.
 		_, err = truth(v)
+	case "format":
+		if v != sinkwire.Format {
+			return popHints.refuse("unknown_parameter", name)
+		}
+		p.forSink = true
 	case "subscriptionMode":
 		v, err = keyword(v, "new", "all")
 		if v == "new" {
@@ -314,6 +329,15 @@ func (s *Server) appendPopped(b []byte, p *popParams, got []queentype.Popped) []
 		b = append(b, `,"batch":`...)
 		b = appendInt(b, int64(p.batch))
 		b = append(b, '}')
+	}
+	return b
+}
+
+// appendSinkHead is appendPopped for queen sink, whose messages follow the JSON.
+func appendSinkHead(b []byte, got []queentype.Popped) []byte {
+	b = append(b, `{"success":true`...)
+	if len(got) > 0 {
+		b = appendUUID(append(b, `,"leaseId":`...), got[0].LeaseID)
 	}
 	return b
 }
