@@ -90,3 +90,19 @@ type WaitingSink struct {
 func (db *DB) WaitingSinks(ctx context.Context, topic string) ([]WaitingSink, error) {
 	return query[WaitingSink](ctx, db, sinksWaitingSQL, namedArgs{{"topic", topic}})
 }
+
+// SinkOrder is what a sink must know to apply the records of a row in their order. The function sink_order documents the fields.
+type SinkOrder struct {
+	Partitions      int
+	Placement       *KeyPlacement
+	GrownAt         *time.Time
+	OlderPartitions []int64
+	DeadOffsets     []int64
+	TrimmedTo       int64
+}
+
+// SinkOrder returns the facts about a topic, and unless partition is 0 about that partition from an offset on. It returns
+// ErrNotFound if the topic does not exist.
+func (db *DB) SinkOrder(ctx context.Context, topic, group string, partition, offset int64) (SinkOrder, error) {
+	return only(query[SinkOrder](ctx, db, sinkOrderSQL, namedArgs{{"topic", topic}, {"group", group}, {"partition", partition}, {"offset", offset}}))
+}

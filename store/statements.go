@@ -405,6 +405,7 @@ var (
 	receiptsOfLeaseSQL  = statement("receipts_of_lease", kindRead, poolRead, "find canceled jobs")
 	sinkStartSQL        = statement("sink_start", kindWrite, poolAdmin, "start a sink")
 	sinkReportSQL       = statement("sink_report", kindLocal, poolAdmin, "store a sink's report")
+	sinkOrderSQL        = statement("sink_order", kindRead, poolRead, "read the order of a sink's topic")
 	sinksWaitingSQL     = statement("sinks_waiting", kindRead, poolRead, "list waiting sinks")
 )
 

@@ -69,6 +69,7 @@ type Engine interface {
 
 	StartSink(ctx context.Context, s *store.SinkStart) (store.SinkStarted, error)
 	ReportSink(ctx context.Context, r *store.SinkReport) error
+	SinkOrder(ctx context.Context, topic, group string, partition, offset int64) (store.SinkOrder, error)
 	WaitingSinks(ctx context.Context, topic string) []store.WaitingSink
 
 	CheckMirror(ctx context.Context, s queentype.MirrorSpec) error

@@ -131,6 +131,15 @@ func (c Caller) ReportSink(ctx context.Context, r store.SinkReport) (err error) 
 	return c.engine.ReportSink(ctx, &r)
 }
 
+// SinkOrder returns what decides the order of a row's records. It needs the permissions of the sink's pops.
+func (c Caller) SinkOrder(ctx context.Context, topic, group string, partition, offset int64) (store.SinkOrder, error) {
+	stored, err := c.sinkGroup(topic, cmp.Or(group, queentype.DefaultGroupName))
+	if err != nil {
+		return store.SinkOrder{}, err
+	}
+	return c.engine.SinkOrder(ctx, topic, stored, partition, offset)
+}
+
 // WaitingSinks returns the waiting sinks whose lag the caller may see, of a topic or for "" of all topics. A reason may quote
 // a record, so it is empty unless the caller may read the topic.
 func (c Caller) WaitingSinks(ctx context.Context, topic string) (visible []store.WaitingSink) {

@@ -42,3 +42,29 @@ type SinkWait struct {
 	// How long the wait has lasted.
 	WaitedMs int64 `json:"waitedMs" jsonschema:"optional,minimum=0"`
 }
+
+// SinkOrderRequest is the body of POST /sinks/order. Only `queen sink` sends it, and any release may change it.
+type SinkOrderRequest struct {
+	Topic string `json:"topic"`
+	Group string `json:"consumerGroup"`
+	// A partition in which the sink has a replay.
+	PartitionID int64 `json:"partitionId,omitempty" jsonschema:"minimum=0"`
+	// The offset of that replay.
+	Offset int64 `json:"offset,omitempty" jsonschema:"minimum=0"`
+}
+
+// SinkOrder is the response of POST /sinks/order.
+type SinkOrder struct {
+	// 0 for a queue with named partitions.
+	Partitions int `json:"partitions"`
+	// The problem and its fix, if the topic's writers disagree on the partition of a key.
+	KeyDisagreement string `json:"keyDisagreement,omitempty"`
+	// When partitions were last added, in Unix microseconds.
+	GrownAtMicros int64 `json:"grownAtMicros,omitempty"`
+	// The ids of up to 1,000 partitions in which the group has not finished the records from before that. Absent with partitionId.
+	OlderPartitions []int64 `json:"olderPartitions,omitempty"`
+	// The group's first 20,000 dead letters and unfinished replays in the partition, from the offset on.
+	DeadOffsets []int64 `json:"deadOffsets,omitempty"`
+	// Below this offset, finished jobs may have been deleted behind unfinished ones.
+	TrimmedTo int64 `json:"trimmedTo,omitempty"`
+}

@@ -21,3 +21,10 @@ func (c *Client) ReportSink(ctx context.Context, report api.SinkReport) error {
 	_, err := call[struct{}](ctx, c, "POST", Path(nil, "sinks", "report"), report)
 	return err
 }
+
+// SinkOrder returns what a sink must know to apply the records of a row in their order.
+//
+// It is only for `queen sink`, and any release may change it.
+func (c *Client) SinkOrder(ctx context.Context, q api.SinkOrderRequest) (api.SinkOrder, error) {
+	return call[api.SinkOrder](ctx, c, "POST", Path(nil, "sinks", "order"), q)
+}

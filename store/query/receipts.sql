@@ -53,3 +53,8 @@ SELECT FROM sink_report(p_topic => @topic, p_group => @group, p_instance => @ins
 -- name: sinks_waiting
 -- The call of sinks_waiting.
 SELECT topic, group_name AS group, waits, longest FROM sinks_waiting(p_topic => @topic)
+
+-- name: sink_order
+-- What decides the order of a row's records in a topic, for a group.
+SELECT partitions, placement, grown_at, older_partitions, dead_offsets, trimmed_to
+  FROM sink_order(p_topic => @topic, p_group => @group, p_partition => @partition, p_offset => @offset)

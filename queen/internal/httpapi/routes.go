@@ -138,6 +138,7 @@ var routes = []route{
 	{method: "POST", path: "/api/v1/mirror/transactions", body: largeBody, needs: allowedTo(admin.Mirror), handle: (*Server).mirrorTransactions},
 	{method: "POST", path: "/api/v1/mirror/report", body: largeBody, needs: allowedTo(admin.Mirror), handle: (*Server).reportMirrors},
 	{method: "POST", path: "/api/v1/sinks/start", body: smallBody, needs: consuming, handle: (*Server).startSink},
+	{method: "POST", path: "/api/v1/sinks/order", body: smallBody, needs: consuming, handle: (*Server).sinkOrder},
 	{method: "POST", path: "/api/v1/sinks/report", body: smallBody, needs: inHandler("read queue; read group if named"), handle: (*Server).reportSink},
 	{method: "GET", path: "/api/v1/users", safe: true, needs: allowedTo(admin.DescribeCluster), handle: (*Server).listUsers},
 	{method: "POST", path: "/api/v1/users", body: smallBody, needs: allowedTo(admin.AlterAccess), handle: (*Server).createUser},

@@ -53,6 +53,30 @@ func (s *Server) reportSink(x *exchange) (response, error) {
 	return okJSON(struct{}{}), x.caller.ReportSink(ctx, report)
 }
 
+// sinkOrder serves POST /api/v1/sinks/order.
+func (s *Server) sinkOrder(x *exchange) (response, error) {
+	var q api.SinkOrderRequest
+	err := x.readBodyFields(fieldReaders{
+		"topic": stringInto(&q.Topic), "consumerGroup": stringInto(&q.Group),
+		"partitionId": integerInto(&q.PartitionID, 0, math.MaxInt64), "offset": offsetInto(&q.Offset),
+	})
+	if err != nil {
+		return response{}, err
+	}
+	ctx, cancel := x.context()
+	defer cancel()
+	got, err := x.caller.SinkOrder(ctx, q.Topic, q.Group, q.PartitionID, q.Offset)
+	order := api.SinkOrder{Partitions: got.Partitions, OlderPartitions: got.OlderPartitions, DeadOffsets: got.DeadOffsets, TrimmedTo: got.TrimmedTo}
+	if got.GrownAt != nil {
+		order.GrownAtMicros = got.GrownAt.UnixMicro()
+	}
+	if got.Placement != nil {
+		problem, fix := queentype.ExplainKeyDisagreement(&store.KeyDisagreement{Queue: q.Topic, Placement: *got.Placement})
+		order.KeyDisagreement = problem + ". To fix it, " + fix
+	}
+	return okJSON(order), err
+}
+
 // waitingSink is part of an overview.
 type waitingSink struct {
 	Queue   string `json:"queue"`

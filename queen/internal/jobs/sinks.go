@@ -2,6 +2,8 @@ package jobs
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
 	"queenmq/queen/internal/dbcall"
@@ -33,6 +35,15 @@ func (svc *Sinks) StartSink(ctx context.Context, s *store.SinkStart) (started st
 // ReportSink stores why a sink waits. It is not retried, because the sink repeats its report.
 func (svc *Sinks) ReportSink(ctx context.Context, r *store.SinkReport) error {
 	return dbcall.Wrap("store a sink's report", svc.db.ReportSink(ctx, r))
+}
+
+// SinkOrder returns what decides the order of a row's records.
+func (svc *Sinks) SinkOrder(ctx context.Context, topic, group string, partition, offset int64) (store.SinkOrder, error) {
+	order, err := svc.db.SinkOrder(ctx, topic, group, partition, offset)
+	if errors.Is(err, store.ErrNotFound) {
+		return order, fmt.Errorf("%w: %q", queentype.ErrUnknownQueue, topic)
+	}
+	return order, dbcall.Wrap("read the order of a sink's topic", err)
 }
 
 // WaitingSinks returns the waiting sinks of a topic, or for "" those of all topics. It returns none if they cannot be read.

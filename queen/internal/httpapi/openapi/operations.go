@@ -422,6 +422,10 @@ var subjects = []subject{
 			request: body{of: api.SinkStart{}}, response: body{of: api.SinkStarted{}, about: "The group."},
 		},
 		{
+			route: "POST /api/v1/sinks/order", id: "getSinkOrder", summary: "Read what decides the order of a row's records. Only for queen sink.",
+			request: body{of: api.SinkOrderRequest{}}, response: body{of: api.SinkOrder{}, about: "The facts about the topic, and about the partition."},
+		},
+		{
 			route: "POST /api/v1/sinks/report", id: "reportSink", summary: "Record why a sink waits. Only for queen sink.",
 			about:   "A report counts for a minute.",
 			request: body{of: api.SinkReport{}}, response: body{of: struct{}{}, about: "The report is stored."},
