@@ -23,39 +23,52 @@ import (
 
 const ordersTable = `(id bigint PRIMARY KEY, customer uuid NOT NULL, total numeric(12, 2) NOT NULL, placed_at timestamptz NOT NULL, note text)`
 
+// These take the table's name.
+const (
+	ordersFunction = `; CREATE FUNCTION public.%[1]s(records jsonb) RETURNS void LANGUAGE sql AS $$
+		INSERT INTO public.%[1]s SELECT o.* FROM jsonb_array_elements(records) r, jsonb_populate_record(NULL::public.%[1]s, r -> 'value') o $$`
+	ordersTrigger = `; CREATE FUNCTION public.%[1]s() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN new.placed_at := now(); RETURN new; END$$;
+		CREATE TRIGGER touch BEFORE UPDATE ON public.%[1]s FOR EACH ROW EXECUTE FUNCTION public.%[1]s()`
+)
+
 // sinks lists the loads that copy a backlog into a table.
 func sinks() (all []comparison) {
 	plain, consumer := peer{name: "`COPY`"}, peer{name: "franz-go"}
-	small := orderTopic{records: 500_000, partitions: 6, noteBytes: 20}
-	one, upserts := small, small
-	one.partitions, upserts.keys = 1, 50_000
+	small := orderTopic{records: 500_000, partitions: 6, noteBytes: 20, format: ordersInJSON}
+	one, upserts, function, avro, events := small, small, small, small, small
+	one.partitions, upserts.keys, function.function, avro.format = 1, 50_000, true, ordersInAvro
+	events.records, events.format = 200_000, ordersFromDebezium
+	triggered := upserts
+	triggered.records, triggered.trigger = 200_000, true
 	for _, b := range []struct {
 		name string
 		orderTopic
-	}{{"Append, 150 B, six partitions", small}, {"One partition", one}, {"Upsert of 50,000 keys", upserts}} {
+		copied, consumed bool // it is compared with that peer
+	}{
+		{"Append, 150 B, six partitions", small, true, true}, {"One partition", one, true, true},
+		{"Upsert of 50,000 keys", upserts, false, true}, {"The same with a trigger", triggered, false, true},
+		{"A function that inserts", function, true, false}, {"Avro", avro, true, false}, {"Debezium's inserts, with schemas, 2.6 kB", events, true, false},
+	} {
 		c := comparison{name: b.name, load: b.load((*copier).sink), start: withFlags("--kafka-group-initial-delay=0s")}
-		if b.keys == 0 {
+		if b.copied {
 			c.against, c.other = plain, b.load((*copier).copy)
 			all = append(all, c)
 		}
-		c.against, c.other = consumer, b.load((*copier).consume)
-		all = append(all, c)
+		if b.consumed {
+			c.against, c.other = consumer, b.load((*copier).consume)
+			all = append(all, c)
+		}
 	}
 	return all
 }
 
-// orderTopic describes a topic of orders in JSON.
+// orderTopic describes a topic of orders, and its table.
 type orderTopic struct {
 	records, partitions, noteBytes int
 	keys                           int // if set, the ids repeat and the rows are upserted
-}
-
-type order struct {
-	ID       int64       `json:"id"`
-	Customer string      `json:"customer"`
-	Total    json.Number `json:"total"`
-	PlacedAt string      `json:"placed_at"`
-	Note     string      `json:"note"`
+	format                         orderFormat
+	function                       bool // the sink calls one
+	trigger                        bool // the table has one, so the sink writes each record alone
 }
 
 // copier is a side that writes the whole backlog to an empty table in each round.
@@ -95,6 +108,10 @@ func (c *copier) Prepare(ctx context.Context) (err error) {
 	if _, err := kadm.NewClient(producer).CreateTopic(ctx, int32(c.partitions), 1, nil, c.name); err != nil {
 		return err
 	}
+	encode, err := c.format(ctx, c.target, c.name)
+	if err != nil {
+		return err
+	}
 	r, produced := rand.NewChaCha8([32]byte{}), kgo.AbortingFirstErrPromise(producer)
 	note := make([]byte, c.noteBytes/2)
 	for n := range c.records {
@@ -107,13 +124,19 @@ func (c *copier) Prepare(ctx context.Context) (err error) {
 			o.ID = int64(r.Uint64() % uint64(c.keys))
 		}
 		fmt.Fprintf(&c.rows, "%d\t%s\t%s\t%s\t%s\n", o.ID, o.Customer, o.Total, o.PlacedAt, o.Note)
-		value, err := json.Marshal(o)
+		value, err := encode(&o)
 		if err != nil {
 			return err
 		}
 		producer.Produce(ctx, &kgo.Record{Key: fmt.Append(nil, o.ID), Value: value}, produced.Promise())
 	}
-	_, err = c.conn.Exec(ctx, "CREATE TABLE public."+c.name+ordersTable)
+	sql := "CREATE TABLE public.%[1]s" + ordersTable
+	if c.function {
+		sql += ordersFunction
+	} else if c.trigger {
+		sql += ordersTrigger
+	}
+	_, err = c.conn.Exec(ctx, fmt.Sprintf(sql, c.name))
 	return errors.Join(err, produced.Err())
 }
 
@@ -132,7 +155,7 @@ func (c *copier) Round(ctx context.Context, _ bench.Times, m *bench.Meter) error
 	if err := c.conn.QueryRow(ctx, "SELECT count(*) FROM public."+c.name).Scan(&rows); err != nil {
 		return err
 	}
-	if c.keys == 0 && rows != c.records || rows < c.keys*99/100 {
+	if c.keys == 0 && rows != c.records || rows < c.keys*95/100 {
 		return fmt.Errorf("the table has %d rows for %d records", rows, c.records)
 	}
 	return nil
@@ -143,6 +166,8 @@ func (c *copier) sink(ctx context.Context) error {
 	args := []string{"sink", c.name, "--table", "public." + c.name, "--group", c.group, "--url", c.target.http, "--database-url", c.target.database}
 	if c.keys > 0 {
 		args = append(args, "--upsert")
+	} else if c.function {
+		args[2] = "--function"
 	}
 	var log bytes.Buffer
 	cmd := exec.CommandContext(ctx, c.lab.queen, args...)
