@@ -66,14 +66,18 @@ func (c *Config) Warnings(schema string) []string {
 	return append(warnings, c.ignored...)
 }
 
-// KeepSearchPath gives the schema parameters their effect again, for a program that uses the application's tables. It leaves
-// out public, which is the default and which a pooler would refuse as a parameter.
-func (c *Config) KeepSearchPath() {
+// SearchPath returns the search_path that the schema parameters ask for, or "". It is for a program that uses the application's
+// tables. That program must set it in each transaction, because a pooler refuses it as a parameter.
+func (c *Config) SearchPath() (path string) {
 	for _, p := range c.schemas {
-		if strings.HasPrefix(p.name, "parameter ") && p.value != "public" {
-			c.RuntimeParams["search_path"] = p.value
+		switch name, isParameter := strings.CutPrefix(p.name, "parameter "); {
+		case strings.EqualFold(name, "schema"): // Prisma's is one name, as it is spelled
+			path = pgx.Identifier{p.value}.Sanitize()
+		case isParameter:
+			path = p.value
 		}
 	}
+	return path
 }
 
 // strayPassword matches a password that became part of another value through a wrong separator.

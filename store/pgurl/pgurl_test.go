@@ -94,14 +94,13 @@ func TestFormsOfOtherDrivers(t *testing.T) {
 	wantSame(t, base+"?options=-c search_path=app", base+"?options=-c%20search_path%3Dapp", "search_path")
 }
 
-func TestASearchPathCanBeKept(t *testing.T) {
-	for query, want := range map[string]string{"?search_path=a,b": "a,b", "?schema=app": "app", "?currentSchema=app": "app", "?schema=public": "", "": ""} {
+func TestSchemaParametersGiveASearchPath(t *testing.T) {
+	for query, want := range map[string]string{"?search_path=a,b": "a,b", "?schema=myApp": `"myApp"`, "?currentSchema=app": "app", "": ""} {
 		c, err := pgurl.Parse(base + query)
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.KeepSearchPath()
-		if got := c.RuntimeParams["search_path"]; got != want {
+		if got := c.SearchPath(); got != want || len(c.RuntimeParams) > 0 {
 			t.Errorf("%q: the search path is %q, want %q", query, got, want)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,14 +19,21 @@ const rowBytesMax = 8 << 20
 // badRecordsMax is the number of bad records in a row after which they get a commit of their own.
 const badRecordsMax = 100
 
+// refusalsMax is the number of partitions that PostgreSQL may hold up in one batch. The cause is then likely to concern all.
+const refusalsMax = 3
+
 // destination is a table or a function, as it was defined when the sink last looked. It is immutable.
 type destination interface {
 	// convert sets a record's cells. A badRecordError makes it a dead letter. With any other error, its partition waits.
 	convert(ctx context.Context, r *record, s *scratch) error
-	// statement returns the statement that writes the records.
-	statement(records []*record) statement
-	// fit returns how many of the first records one statement can write. That is at least one, if there are any.
+	// fit returns how many of the first records one transaction can write. That is at least one, if there are any.
 	fit(records []*record) int
+	// prepare completes the cells for which it needs PostgreSQL. It can fail with a refusedError.
+	prepare(ctx context.Context, db *database, records []*record) error
+	// statements returns the statements that write the records. Only the first has parameters.
+	statements(records []*record) []statement
+	// blame returns the cause of a refusal; see inquiry.
+	blame(ctx context.Context, q *inquiry) error
 }
 
 // badRecordError says why a record can never be written as it is.
@@ -48,88 +56,115 @@ type batch struct {
 // blockage is a record at which its partition waits.
 type blockage struct {
 	*record
-	cause error
+	cause error // nil if it only waits for other partitions
+}
+
+// block makes a partition wait at a record, and removes that record and the partition's later ones from a list.
+func (b *batch) block(records []*record, at *record, cause error) []*record {
+	b.blocked[at.PartitionID] = &blockage{at, cause}
+	return slices.DeleteFunc(records, func(r *record) bool { return r.PartitionID == at.PartitionID && r.Offset >= at.Offset })
 }
 
 // write finishes the records of a batch, apart from those that must wait. It stops early once ctx has ended.
-func (l *lane) write(ctx context.Context, to *definition, b *batch) error {
-	records, blocked := l.convert(to, b)
-	if t, ok := to.destination.(*table); ok && l.Upsert {
-		if err := l.checkReplays(ctx, t, records); err != nil {
-			return err
+func (l *lane) write(ctx context.Context, to *definition, b *batch) (err error) {
+	records := l.convert(to, b)
+	if t, ok := to.destination.(*table); ok {
+		records, err = l.checkOrder(ctx, t, b, records)
+	}
+	if err == nil {
+		err = l.commitAll(ctx, to, b, records)
+	}
+	if err == nil && len(b.blocked) > 0 { // a change of the table may have removed the cause
+		err = l.db.commit(l.writes, to, b, nil)
+	}
+	if err != nil {
+		clear(b.blocked)
+		return err
+	}
+	for _, at := range b.blocked {
+		if at.cause != nil {
+			l.report.blocked(at.record, l.withSkipAdvice(at.cause, at.record))
 		}
 	}
-	if len(records) == 0 { // only to see whether the table has changed
-		if err := l.db.commit(l.writes, to, b, nil); err != nil {
-			return err
-		}
-	}
+	return nil
+}
 
-	// The first transaction has all records. After one that a record has failed, the next takes half as many, until the
-	// record is alone. Savepoints would need as many steps, and slow the whole server down from 64 on.
-	// The records from done up to from are bad ones, which wait for the next commit.
-	for done, from, window := 0, 0, len(records); done < len(records) && ctx.Err() == nil; {
+// commitAll writes records in as few transactions as their failures allow.
+//
+// The first transaction has all records. After one that PostgreSQL has refused, the next takes half as many, until the
+// record is alone. Savepoints would need as many steps, and slow the whole server down from 64 on.
+// The records from done up to from are bad ones, which wait for the next commit.
+func (l *lane) commitAll(ctx context.Context, to *definition, b *batch, records []*record) error {
+	for done, from, window, refusals := 0, 0, len(records), 0; done < len(records) && ctx.Err() == nil; {
 		end := from
 		if from-done < badRecordsMax {
 			end += to.fit(records[from:min(from+window, len(records))])
 		}
 		err := l.db.commit(l.writes, to, b, records[done:end])
-		switch _, bad := errors.AsType[badRecordError](err); {
+		refusal, refused := errors.AsType[refusedError](err)
+		switch {
 		case err == nil:
 			b.finished += end - done
 			l.count(records[done:end])
+			l.placements.note(records[done:end])
 			done, from, window = end, end, 2*(end-from)+1
-		case !bad && end-from == 1 && errors.As(err, new(refusedError)):
-			r := records[from]
-			return l.withSkipAdvice(fmt.Errorf("offset %d of partition %q: %w", r.Offset, r.Partition, err), r)
-		case !bad || from == end:
+			continue
+		case !refused || from == end:
 			return err
 		case end-from > 1:
 			window = (end - from) / 2
-		default:
-			records[from].failure, from, window = err, end, 1
+			continue
 		}
-	}
 
-	b.blocked = blocked
-	for id, at := range blocked {
-		l.report.waiting(subject(id), l.withSkipAdvice(at.cause, at.record), "partition", at.Partition, "offset", at.Offset)
+		q := &inquiry{db: l.db, record: records[from], refusal: refusal}
+		cause := to.blame(l.writes, q)
+		if q.err != nil {
+			return q.err
+		}
+		if _, bad := errors.AsType[badRecordError](cause); bad {
+			q.record.failure, from, window = cause, end, 1
+			continue
+		}
+		records, refusals = b.block(records, q.record, cause), refusals+1
+		if refusals == refusalsMax {
+			records = records[:from]
+		}
 	}
 	return nil
 }
 
 // withSkipAdvice adds the command that makes the group skip a record, unless its id is binary.
-func (l *lane) withSkipAdvice(cause error, r *record) error {
-	id := r.ID.or(r.IDBase64)
-	if !isText(id) {
-		return cause
+func (l *lane) withSkipAdvice(cause error, r *record) string {
+	text := storable(cause)
+	if !isText(r.TransactionID) {
+		return text
 	}
 	flags := []string{"--group=" + l.db.group(), "--partition=" + r.Partition, fmt.Sprint("--offset=", r.Offset)}
-	return fmt.Errorf("%s. To skip the record instead, run: %s", strings.TrimSuffix(cause.Error(), "."), queentype.Command("job cancel", []string{l.Topic, string(id)}, flags))
+	return fmt.Sprintf("%s. To skip the record, run: %s", strings.TrimSuffix(text, "."), queentype.Command("job cancel", []string{l.Topic, string(r.TransactionID)}, flags))
 }
 
-// convert returns the records that can be finished now, and those at which a partition waits.
-func (l *lane) convert(to *definition, b *batch) (records []*record, blocked map[int64]*blockage) {
-	records, blocked = make([]*record, 0, len(b.records)), map[int64]*blockage{}
+// convert returns the records that can be finished now, and notes those at which a partition waits.
+func (l *lane) convert(to *definition, b *batch) []*record {
+	records := make([]*record, 0, len(b.records))
 	for i, bytes := 0, 0; i < len(b.records) && bytes < rowBytesMax; i++ {
 		r := &b.records[i]
-		if blocked[r.PartitionID] != nil {
+		if len(b.blocked) > 0 && b.blocked[r.PartitionID] != nil {
 			continue
 		}
 		err := to.convert(l.writes, r, &l.scratch)
 		if _, bad := errors.AsType[badRecordError](err); err != nil && !bad {
-			blocked[r.PartitionID] = &blockage{r, err}
+			b.blocked[r.PartitionID] = &blockage{r, err}
 			continue
 		}
 		r.failure, records = err, append(records, r)
-		bytes += r.size()
+		bytes += r.size() + to.rowBytes
 	}
-	return records, blocked
+	return records
 }
 
 // count notes the records of a transaction that has committed.
 func (l *lane) count(records []*record) {
-	var dead, superseded int
+	var dead, skipped int
 	var first *record
 	for i, r := range records {
 		if i == 0 || r.PartitionID != records[i-1].PartitionID {
@@ -140,16 +175,16 @@ func (l *lane) count(records []*record) {
 			dead, first = 1, r
 		case r.failure != nil:
 			dead++
-		case r.superseded:
-			superseded++
+		case r.action == superseded:
+			skipped++
 		}
 	}
-	l.written.Add(int64(len(records) - dead - superseded))
+	l.written.Add(int64(len(records) - dead))
 	l.dead.Add(int64(dead))
 	if first != nil {
 		l.Log.Warn("records became dead letters", "records", dead, "firstPartition", first.Partition, "firstOffset", first.Offset, "firstError", first.reason())
 	}
-	if superseded > 0 {
-		l.Log.Info("replayed dead letters were not written, because later records have their keys", "records", superseded)
+	if skipped > 0 {
+		l.Log.Info("replayed dead letters were not written, because later records have overwritten them", "records", skipped)
 	}
 }

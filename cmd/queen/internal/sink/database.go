@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"queenmq/queen/api"
 	"queenmq/queen/client"
 	"queenmq/store/pgurl"
 )
@@ -48,7 +49,10 @@ type setupError struct{ error }
 // definition is a destination with the text from which it was built.
 type definition struct {
 	destination
-	text string
+	text  string
+	start api.SinkStart // without its group
+	// rowBytes is the size of a row in a statement apart from its values. An omitted value takes space if another row has it.
+	rowBytes int
 }
 
 // database is the sink's one connection, which the lanes use in turn. It keeps no state in its session, so it works through a pooler.
@@ -60,6 +64,8 @@ type database struct {
 
 	current atomic.Pointer[definition] // nil after a failure
 	name    atomic.Pointer[string]     // the qualified name that the command's name first stood for
+
+	known atomic.Pointer[api.SinkStart] // the destination and the group that the brokers have recorded
 }
 
 func newDatabase(cfg *Config) *database {
@@ -71,10 +77,15 @@ func newDatabase(cfg *Config) *database {
 	return &database{cfg: cfg, turn: make(chan struct{}, 1), timeout: timeoutFirst}
 }
 
-func (db *database) started() bool { return db.name.Load() != nil }
+func (db *database) started() bool { return db.known.Load() != nil }
 
-// group returns the consumer group of a sink that has started. Two spellings of one table must not copy the topic twice.
-func (db *database) group() string { return cmp.Or(db.cfg.Group, "sink."+*db.name.Load()) }
+// group returns the consumer group. Before the sink has started, that is only the one in the command.
+func (db *database) group() string {
+	if known := db.known.Load(); known != nil {
+		return known.Group
+	}
+	return db.cfg.Group
+}
 
 // address returns the server of the connection, which may have been lost.
 func (db *database) address() net.Addr { return db.conn.PgConn().Conn().RemoteAddr() }
@@ -109,8 +120,8 @@ func (db *database) use(ctx context.Context, f func(context.Context) error) erro
 	if err == nil {
 		err = f(ctx)
 	}
-	switch _, bad := errors.AsType[badRecordError](err); {
-	case err == nil || bad || errors.Is(err, errStartOver):
+	switch _, refused := errors.AsType[refusedError](err); {
+	case err == nil || refused || errors.Is(err, errStartOver):
 		db.timeout = max(timeoutFirst, min(db.timeout, 4*time.Since(began)))
 		return err
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
@@ -124,10 +135,7 @@ func (db *database) use(ctx context.Context, f func(context.Context) error) erro
 	db.close()
 	rotateHosts(db.cfg.Database)
 	db.current.Store(nil)
-	if _, setup := errors.AsType[setupError](err); setup && !db.started() {
-		return fatalError{err}
-	}
-	return err
+	return db.fatalAtStart(err)
 }
 
 // connect opens the connection unless it is open, and checks that its role can acknowledge records.
@@ -171,23 +179,26 @@ func (db *database) destination(ctx context.Context) (*definition, error) {
 			return nil, fmt.Errorf("no broker is ready: %w", err)
 		}
 	}
+	sql, name := db.definitionQuery()
+	results, err := db.read(ctx, statement{sql, [][]byte{[]byte(name)}})
 	var found *definition
-	err := db.use(ctx, func(ctx context.Context) error {
-		sql, name := db.definitionQuery()
-		var text string
-		err := db.conn.QueryRow(ctx, sql, name).Scan(&text)
-		switch {
-		case hasState(err, "0A000"): // a name with three parts
-			return setupError{fmt.Errorf("%w; %s", explain(err), sameDatabase)}
-		case hasState(err, "42601", "42602", "22P02"):
-			return setupError{fmt.Errorf(`%q is not a name; write it as in SQL, such as public.orders or 'public."Order Items"'`, cmp.Or(db.cfg.Table, db.cfg.Function))}
-		case err != nil:
-			return explain(err)
-		}
-		found, err = db.define(text)
-		return err
-	})
-	return found, err
+	switch {
+	case hasState(err, "0A000"): // a name with three parts
+		err = setupError{fmt.Errorf("%w; %s", err, sameDatabase)}
+	case hasState(err, "42601", "42602", "22P02"):
+		err = setupError{fmt.Errorf(`%q is not a name; write it as in SQL, such as public.orders or 'public."Order Items"'`, cmp.Or(db.cfg.Table, db.cfg.Function))}
+	case err == nil:
+		found, err = db.define(string(results[0].Rows[0][0]))
+	}
+	return found, db.fatalAtStart(err)
+}
+
+// fatalAtStart makes a setupError fatal, unless the sink has already worked.
+func (db *database) fatalAtStart(err error) error {
+	if _, setup := errors.AsType[setupError](err); setup && !db.started() {
+		return fatalError{err}
+	}
+	return err
 }
 
 // definitionQuery returns the query whose result define takes, and its parameter.
@@ -204,7 +215,7 @@ func (db *database) definitionQuery() (sql, name string) {
 
 // define makes a definition the current one.
 func (db *database) define(text string) (*definition, error) {
-	var d description
+	d := description{text: text}
 	if err := json.Unmarshal([]byte(text), &d); err != nil {
 		return nil, err
 	}
@@ -216,24 +227,10 @@ func (db *database) define(text string) (*definition, error) {
 	if err != nil {
 		return nil, err
 	}
-	if db.name.CompareAndSwap(nil, &d.Name) {
-		db.cfg.Log.Info("sink started", "topic", db.cfg.Topic, "group", db.group(), kind, d.Name)
-	}
-	defined := &definition{to, text}
+	db.name.CompareAndSwap(nil, &d.Name)
+	defined := &definition{to, text, api.SinkStart{Topic: db.cfg.Topic, Kind: kind, OID: d.OID, Name: d.Name}, 5 * len(d.Columns)}
 	db.current.Store(defined)
 	return defined, nil
-}
-
-// blamesRecord reports whether an error can be a record's fault: a value, a constraint, a limit on size or depth, or an
-// exception of PL/pgSQL. A sequence that has run out is not.
-func blamesRecord(err error) bool {
-	return hasState(err, "21", "22", "23", "44", "54000", "54001", "P0") && !hasState(err, "2200H")
-}
-
-// lacksPrivilege reports whether a GRANT would fix an error. A refusal of row-level security has the same SQLSTATE.
-func lacksPrivilege(err error) bool {
-	refusal, ok := errors.AsType[*pgconn.PgError](err)
-	return ok && refusal.Code == "42501" && strings.HasPrefix(refusal.Routine, "aclcheck_error")
 }
 
 // hasState reports whether err is from PostgreSQL, with a SQLSTATE that has one of the prefixes.

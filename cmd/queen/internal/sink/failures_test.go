@@ -18,6 +18,7 @@ import (
 	"queenmq/cmd/queen/internal/sink"
 	"queenmq/compat/testkit/poll"
 	"queenmq/queen/api"
+	"queenmq/store/pgurl"
 	"queenmq/store/storetest"
 )
 
@@ -27,6 +28,7 @@ func TestSinkWaits(t *testing.T) {
 		"for its table and privileges": (*scene).setUpLate, "for a column": (*scene).unknownField, "for a schema": (*scene).unknownSchema,
 		"for a change of the table": (*scene).alteredTable, "for a passing error": (*scene).passingErrors, "for a connection": (*scene).lostConnection,
 		"for the records of a dead sink": (*scene).leftLease, "for one refused record": (*scene).refusedRecord, "for the column of a replay": (*scene).blockedReplays,
+		"for a policy that deletes": (*scene).deletionPolicy, "where others can see it": (*scene).visibleWait,
 	})
 }
 
@@ -99,7 +101,7 @@ func (c *scene) unknownField() {
 func (c *scene) blockedReplays() {
 	c.sql("CREATE TABLE t (id integer CONSTRAINT small CHECK (id < 100), color text)")
 	c.produce(values(`{"id":101,"color":"red"}`, `{"id":102}`, `{"id":103}`)...)
-	c.drain()
+	c.drainAnyway()
 	c.sql("ALTER TABLE t DROP CONSTRAINT small, DROP color")
 	c.replay()
 	c.start()
@@ -162,12 +164,68 @@ func (c *scene) refusedRecord() {
 	c.sql("CREATE TABLE t (id integer); ALTER TABLE t ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY; CREATE POLICY most ON t USING (id <> 2)")
 	c.produce(values(`{"id":1}`, `{"id":2}`, `{"id":3}`)...)
 	c.start()
-	c.awaitLog(`offset 1 of partition "0": new row violates row-level security`)
+	c.awaitLog(`partition=0 offset=1 cause="new row violates row-level security`)
 	c.awaitLog("--partition=0 --offset=1")
 	if strings.Contains(c.log.String(), "Grant role") {
 		c.Error("the log suggests a privilege for a record that a policy refuses")
 	}
 	c.wantRows("TABLE t", "1")
+}
+
+func (c *scene) deletionPolicy() {
+	c.sql(`CREATE TABLE t (id integer PRIMARY KEY, v integer NOT NULL, w integer); INSERT INTO t VALUES (1, 1), (2, 2);
+		ALTER TABLE t ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY`)
+	c.produce(values(`1=>`, `3=>`, `2=>{"w":2}`)...)
+	c.start(upsert)
+	c.awaitLog("delete no row of APP.t")
+	c.sql("CREATE POLICY reads ON t FOR SELECT USING (true); CREATE POLICY deletes ON t FOR DELETE USING (id > 1)")
+	c.awaitLog("but not update or delete it")
+	c.sql("ALTER POLICY deletes ON t USING (true)")
+	c.awaitLog("--offset=2")
+	c.sql("CREATE POLICY updates ON t FOR UPDATE USING (true)")
+	c.awaitRows("TABLE t", "2|2|2")
+	c.wantDeadLetters()
+}
+
+func (c *scene) visibleWait() {
+	c.sql("CREATE TABLE t (id integer)")
+	_, err := c.api.Push(c.Context(), fmt.Appendf(nil, `{"queue":%q,"transactionId":"one","payload":{"id":1,"color":"red"}}`, c.name))
+	c.must(err)
+	c.start()
+	shown := func() bool {
+		job, err := c.api.Job(c.Context(), c.name, "one", url.Values{"consumerGroup": {c.group()}})
+		return err == nil && strings.Contains(job.LastError, `the field "color" has no column`)
+	}
+	poll.Until(c, "the job has the reason", shown)
+	c.sql("ALTER TABLE t ADD color text")
+	poll.Until(c, "the report has ended", func() bool { return c.admin("SELECT count(*) FROM queen.sink_reports WHERE topic = 'APP'") == "0" })
+}
+
+// No record is to blame for these, though they have the SQLSTATEs of bad records.
+func TestSinkWaitsForItsTable(t *testing.T) {
+	t.Parallel()
+	const exhausted = "CREATE SEQUENCE s START 2147483648; "
+	tests := map[string]func(*scene){}
+	for name, k := range map[string]struct{ table, cause, fix string }{
+		"an exhausted sequence": {exhausted + "CREATE TABLE t (id integer, n integer DEFAULT nextval('s'))", "has run out of numbers", "ALTER TABLE t ALTER n TYPE bigint"},
+		"that of a trigger": {exhausted + "CREATE TABLE t (id integer); CREATE TABLE log (n integer DEFAULT nextval('s'));" +
+			strings.ReplaceAll(trigger("log", "AFTER INSERT", "ROW", "INSERT INTO log DEFAULT VALUES; RETURN NULL"), "TBL", "t"), "column log.n", "ALTER TABLE log ALTER n TYPE bigint"},
+		"a default that is too long":  {exhausted + "CREATE TABLE t (id integer, n varchar(5) DEFAULT 'no ' || nextval('s'))", `the default of column "n" fails`, "ALTER TABLE t ALTER n TYPE text"},
+		"a default that is null":      {"CREATE TABLE t (id integer, n text NOT NULL DEFAULT current_setting('app.tenant', true))", "its default is NULL", "ALTER TABLE t ALTER n SET DEFAULT ''"},
+		"a sequence behind its table": {"CREATE TABLE t (id integer, n serial PRIMARY KEY); INSERT INTO t SELECT NULL, generate_series(1, 5000)", "setval", "SELECT setval('t_n_seq', 5000)"},
+		"a missing partition":         {"CREATE TABLE t (id integer) PARTITION BY RANGE (id)", "Create that partition", "CREATE TABLE rest PARTITION OF t DEFAULT"},
+	} {
+		tests[name] = func(c *scene) {
+			c.sql(k.table)
+			c.produce(values(`{"id":1}`, `{"id":2}`)...)
+			c.start()
+			c.awaitLog(k.cause)
+			c.sql(k.fix)
+			c.awaitRows("SELECT id FROM t WHERE id > 0 ORDER BY id", "1", "2")
+			c.wantDeadLetters()
+		}
+	}
+	newSite(t).run(t, tests)
 }
 
 func (c *scene) lostConnection() {
@@ -205,6 +263,7 @@ func TestSinkWritesOnce(t *testing.T) {
 		"after a lost lease": (*scene).lostLease, "after a seek": (*scene).seek, "after a cancellation": (*scene).cancellation,
 		"with several sinks": (*scene).severalSinks, "through a pooler": (*scene).pooler, "in a slow transaction": (*scene).slowTransaction,
 		"after it froze in a large write": (*scene).frozenWrite, "after a seek past a dead letter": (*scene).seekPastDeadLetter,
+		"after its table was renamed": (*scene).renamedTable,
 	})
 }
 
@@ -309,7 +368,7 @@ func (c *scene) seekPastDeadLetter() {
 	c.drain()
 	c.wantDeadLetters("2:invalid input")
 	c.replay()
-	c.drain()
+	c.drainAnyway()
 	c.wantRows("TABLE t ORDER BY id", "1", "101")
 }
 
@@ -334,13 +393,27 @@ func (c *scene) severalSinks() {
 	c.wantRows("SELECT count(*) FROM t", "10000")
 }
 
+// The table is in a schema that only the URL names, as Prisma's does.
 func (c *scene) pooler() {
-	c.sql("CREATE TABLE t (id integer)")
+	c.admin(`CREATE SCHEMA "APP Models" AUTHORIZATION APP`)
+	c.sql(`CREATE TABLE "APP Models".t (id integer PRIMARY KEY CHECK (id > 0))`)
 	pooler := storetest.NewPgBouncer(c, "app = "+c.url()+" pool_mode=transaction")
+	database, err := pgurl.Parse(pooler.URL("app") + fmt.Sprintf(" schema='%s Models'", c.name))
+	c.must(err)
 	c.produce(values(`{"id":1}`, `{"id":"x"}`, `{"id":2}`)...)
-	c.drain(func(cfg *sink.Config) { cfg.Database = c.parse(pooler.URL("app")) })
-	c.wantRows("TABLE t ORDER BY id", "1", "2")
+	c.drain(upsert, func(cfg *sink.Config) { cfg.Database, cfg.SearchPath = database.ConnConfig, database.SearchPath() })
+	c.wantRows(`TABLE "APP Models".t ORDER BY id`, "1", "2")
 	c.wantDeadLetters("1:invalid input")
+}
+
+func (c *scene) renamedTable() {
+	c.sql("CREATE TABLE t (id integer)")
+	c.produce(values(`{"id":1}`)...)
+	c.drain()
+	c.sql("ALTER TABLE t RENAME TO renamed")
+	c.produce(values(`{"id":2}`)...)
+	c.drain(func(cfg *sink.Config) { cfg.Table = "renamed" })
+	c.wantRows("TABLE renamed ORDER BY id", "1", "2")
 }
 
 func TestSinkRefusesWhatWaitingCannotFix(t *testing.T) {
@@ -348,7 +421,7 @@ func TestSinkRefusesWhatWaitingCannotFix(t *testing.T) {
 	s := newSite(t)
 	c := s.newScene(t)
 	c.admin("CREATE DATABASE other")
-	c.sql(`CREATE TABLE t (id integer); CREATE VIEW v AS TABLE t; CREATE UNLOGGED TABLE u (); CREATE TABLE made (id integer GENERATED ALWAYS AS IDENTITY PRIMARY KEY);
+	c.sql(`CREATE TABLE t (id integer); CREATE VIEW v AS TABLE t; CREATE UNLOGGED TABLE u (); CREATE TABLE made (id integer GENERATED ALWAYS AS (1) STORED PRIMARY KEY);
 		CREATE TABLE parted (id integer) PARTITION BY LIST (id); CREATE TABLE branch PARTITION OF parted DEFAULT PARTITION BY LIST (id);
 		CREATE UNLOGGED TABLE leaf PARTITION OF branch DEFAULT;
 		CREATE PROCEDURE p(jsonb) LANGUAGE sql AS ''`)
@@ -365,6 +438,7 @@ func TestSinkRefusesWhatWaitingCannotFix(t *testing.T) {
 		"unlogged or foreign partition": func(cfg *sink.Config) { cfg.Table = "parted" },
 		"has none":                      upsert,
 		"GENERATED ALWAYS":              func(cfg *sink.Config) { cfg.Table, cfg.Upsert = "made", true },
+		`--epoch names "id"`:            epoch("id", "ms"),
 		"is not a function":             func(cfg *sink.Config) { cfg.Table, cfg.Function = "", "p" },
 		`topic "typo" does not exist`:   func(cfg *sink.Config) { cfg.Topic, cfg.IdleTimeout = "typo", time.Millisecond },
 		"group":                         func(cfg *sink.Config) { cfg.Group = "a\nb" },

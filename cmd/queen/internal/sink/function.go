@@ -4,7 +4,7 @@ import (
 	"context"
 	"encoding/base64"
 	"fmt"
-	"slices"
+	"strconv"
 )
 
 // function is the destination of --function.
@@ -29,29 +29,34 @@ func (f *function) convert(ctx context.Context, r *record, _ *scratch) error {
 	switch {
 	case err != nil:
 		return err
-	case r.Tombstone:
-		value = []byte(`null,"tombstone":true`)
-	case value == nil:
+	case r.isTombstone():
+		value.JSON = []byte(`null,"tombstone":true`)
+	case value.Format == "" && !isJSON(value.JSON):
 		return r.notJSON()
 	}
-	key, _, err := r.key(ctx, f.cfg.Registry)
+	key, err := r.key(ctx, f.cfg.Registry)
 	switch {
 	case err != nil:
 		return err
-	case r.rawKey() == nil:
-		key = []byte("null")
-	case key == nil:
-		key = fmt.Appendf(nil, `null,"keyBase64":"%s"`, base64.StdEncoding.EncodeToString(r.rawKey()))
+	case r.Key == nil:
+		key.JSON = []byte("null")
+	case key.JSON == nil:
+		key.JSON = fmt.Appendf(nil, `null,"keyBase64":"%s"`, base64.StdEncoding.EncodeToString(r.Key))
 	}
-	b := fmt.Appendf(nil, `{"partition":%s,"offset":%d,"timestamp":%s,"key":%s,"headers":%s,`, quote([]byte(r.Partition)), r.Offset, r.time(), key, r.headers())
-	if r.GroupOffset > 0 {
-		b = append(b, `"replayed":true,`...)
+	b := make([]byte, 0, 128+len(r.Partition)+len(key.JSON)+len(value.JSON))
+	b = append(append(b, `{"partition":`...), quote([]byte(r.Partition))...)
+	b = strconv.AppendInt(append(b, `,"offset":`...), r.Offset, 10)
+	b = r.appendTime(append(b, `,"timestamp":`...))
+	b = append(append(b, `,"key":`...), key.JSON...)
+	b = append(append(b, `,"headers":`...), r.headers()...)
+	if r.isReplay() {
+		b = append(b, `,"replayed":true`...)
 	}
-	r.cells = []cell{{text: slices.Concat(b, []byte(`"value":`), value, []byte("}"))}}
+	r.cells = []cell{{text: append(append(append(b, `,"value":`...), value.JSON...), '}')}}
 	return nil
 }
 
-func (f *function) statement(records []*record) statement {
+func (f *function) statements(records []*record) []statement {
 	size := 2
 	for _, r := range records {
 		size += len(r.cells[0].text) + 1
@@ -61,7 +66,9 @@ func (f *function) statement(records []*record) statement {
 		b = append(append(b, r.cells[0].text...), ',')
 	}
 	b[len(b)-1] = ']'
-	return statement{"SELECT " + f.name + "($1::jsonb)", [][]byte{b}}
+	return []statement{{"SELECT " + f.name + "($1::jsonb)", [][]byte{b}}}
 }
 
 func (*function) fit(records []*record) int { return len(records) }
+
+func (*function) prepare(context.Context, *database, []*record) error { return nil }

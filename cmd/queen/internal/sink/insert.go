@@ -1,169 +1,90 @@
 package sink
 
 import (
-	"encoding/binary"
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// textArray builds a parameter of type text[] in PostgreSQL's binary form.
-type textArray struct {
-	b []byte
-	n int
+// insertsAreIndependent reports whether the result of an insert cannot depend on the statement's other rows, unless it fails.
+func (t *table) insertsAreIndependent() bool {
+	return !t.InsertTriggers && !t.ReadsRows && !t.RowSecurity
 }
 
-func newTextArray(length int) *textArray {
-	a := &textArray{}
-	for _, n := range []int{1, 1, pgtype.TextOID, length, 1} { // dimensions, may have NULLs, element type, length, first index
-		a.b = binary.BigEndian.AppendUint32(a.b, uint32(n))
+// insertsAtOnce reports whether insertAll has the same result as each record alone, if it succeeds.
+func (g *group) insertsAtOnce() bool {
+	for i, c := range g.Columns {
+		if c.Identity != "" && g.given[i] > 0 && g.given[i] < g.rows { // no expression stands for its default
+			return false
+		}
 	}
-	return a
+	onlyInserts := !slices.ContainsFunc(g.records, func(r *record) bool { return r.action != insertRow })
+	return onlyInserts && (g.insertsAreIndependent() || len(g.records) == 1)
 }
 
-// set sets an element after those that are set. The elements between them are NULL.
-func (a *textArray) set(i int, text []byte) {
-	if text == nil {
-		return
-	}
-	a.pad(i)
-	a.b, a.n = append(binary.BigEndian.AppendUint32(a.b, uint32(len(text))), text...), i+1
-}
-
-func (a *textArray) pad(length int) {
-	for ; a.n < length; a.n++ {
-		a.b = append(a.b, 0xff, 0xff, 0xff, 0xff)
-	}
-}
-
-// insert builds the statement for some rows. Its subquery has one array for each column that any row has a value for.
+// insertAll inserts the records in their order.
 //
-// COPY would be faster for appends, but a sink that froze within it would keep its locks, because no timeout ends that wait.
-type insert struct {
-	*table
-	statement
-	rows    int
-	sources []string // the columns of the subquery
+// COPY would be faster, but a sink that froze within it would keep its locks, because no timeout ends that wait.
+func (g *group) insertAll() statement {
+	insert := g.insert()
+	s := g.source()
+	if len(s.columns) == 0 {
+		s.addNumbers()
+	}
+	return statement{insert + " FROM (" + s.query() + ") r", s.params}
 }
 
-// source adds a column to the subquery, and returns a reference to it.
-func (s *insert) source(a *textArray, cast string) string {
-	a.pad(s.rows)
-	s.params = append(s.params, a.b)
-	s.sources = append(s.sources, fmt.Sprintf("unnest($%d::text[])::%s AS c%[1]d", len(s.params), cast))
-	return fmt.Sprintf("r.c%d", len(s.params))
-}
-
-// flags adds a column that says for which records a test is true, and returns it as a condition. It returns "" if there are none.
-func (s *insert) flags(records []*record, test func(*record) bool) string {
-	a := newTextArray(s.rows)
-	for i, r := range records {
-		if test(r) {
-			a.set(i, []byte{})
+// upsertsAtOnce reports whether upsertAll has the same result as each record alone, if it succeeds. That needs rows that cannot
+// affect each other, and records that all write the same columns. A record that a later one overwrites is only converted, so
+// nothing else may be able to refuse it.
+func (g *group) upsertsAtOnce() bool {
+	if !g.insertsAreIndependent() || g.ChangeTriggers || g.Constrained || !g.ExactKeys || g.PrimaryKey == "" || g.Referenced && g.rows < len(g.records) {
+		return false
+	}
+	for i := range g.Columns {
+		switch c, written := &g.Columns[i], g.given[i]+g.resets[i]; {
+		case c.Generated, written > 0 && written < g.rows, c.Identity == "a" && !c.Key:
+			return false
+		case g.given[i] < g.rows && (c.isNumbered() || c.Domain || c.NotNull && c.Default == ""):
+			return false
 		}
 	}
-	if a.n == 0 {
-		return ""
-	}
-	return s.source(a, "text") + " IS NOT NULL"
+	return !slices.ContainsFunc(g.records, func(r *record) bool {
+		return r.action != upsertRow && r.action != deleteRow || slices.ContainsFunc(r.cells, func(c cell) bool { return !g.Columns[c.column].accepts(c.text) })
+	})
 }
 
-func (t *table) newInsert(rows int) *insert {
-	return &insert{table: t, rows: rows, sources: []string{fmt.Sprintf("generate_series(1, %d) AS n", rows)}}
-}
-
-// fit ends before the first row that differs from the earlier ones in having a value for a uniform column.
-func (t *table) fit(records []*record) int {
-	var first *record
-	for n := 0; n < len(records) && len(t.uniform) > 0; n++ {
-		switch r := records[n]; {
-		case r.failure != nil || r.Tombstone && t.cfg.Upsert:
-		case first == nil:
-			first = r
-		case slices.ContainsFunc(t.uniform, func(i int) bool { return r.has(i) != first.has(i) }):
-			return n
-		}
-	}
-	return len(records)
-}
-
-// rankKeys returns a query with one row for each record, in their order. Rows are equal if the records' primary keys are.
-func (t *table) rankKeys(records []*record) statement {
-	s := t.newInsert(len(records))
-	var keys []string
-	for _, column := range t.keys {
-		a := newTextArray(s.rows)
-		for i, r := range records {
-			a.set(i, r.cells[r.find(column)].text)
-		}
-		keys = append(keys, s.source(a, t.Columns[column].cast()))
-	}
-	s.sql = fmt.Sprintf("SELECT dense_rank() OVER (ORDER BY %s) FROM (SELECT %s) r ORDER BY r.n", strings.Join(keys, ", "), strings.Join(s.sources, ", "))
-	return s.statement
-}
-
-func (t *table) statement(records []*record) statement {
-	s := t.newInsert(len(records))
-	arrays, given := make([]*textArray, len(t.Columns)), make([]int, len(t.Columns))
-	for i, r := range records {
-		for _, c := range r.cells {
-			if arrays[c.column] == nil {
-				arrays[c.column] = newTextArray(s.rows)
-			}
-			arrays[c.column].set(i, c.text)
-			given[c.column]++
-		}
-	}
-
-	var names, values []string
-	references := make([]string, len(t.Columns))
-	for i, c := range t.Columns {
-		if arrays[i] == nil {
-			continue
-		}
-		references[i] = s.source(arrays[i], c.cast())
-		value := references[i]
-		if c.Default != "" && given[i] < s.rows {
-			value = fmt.Sprintf("CASE WHEN %s THEN %s ELSE (%s)::%s END", s.flags(records, func(r *record) bool { return r.has(i) }), value, c.Default, c.Type)
-		}
-		names, values = append(names, identifier(c.Name)), append(values, value)
-	}
-	s.sql = "INSERT INTO " + t.Name
-	if len(names) > 0 {
-		s.sql += " (" + strings.Join(names, ", ") + ")"
-	}
-	s.sql += " SELECT " + strings.Join(values, ", ")
-	if t.cfg.Upsert {
-		s.upsert(s.flags(records, func(r *record) bool { return r.Tombstone }), references)
-	} else {
-		s.sql += " FROM (SELECT " + strings.Join(s.sources, ", ") + ") r"
-	}
-	return s.statement
-}
-
-// upsert completes the statement for --upsert. It deletes the row of each tombstone, and then writes only the last record
-// of each key, because one statement cannot change a row twice. deleted is the condition for a tombstone, and references has each column's source.
-func (s *insert) upsert(deleted string, references []string) {
-	var names, keys, matches, updates []string
-	for i, c := range s.Columns {
-		switch name := identifier(c.Name); {
+// upsertAll deletes the row of each deletion, and then writes the last record of each key, because one statement cannot change a row twice.
+func (g *group) upsertAll() statement {
+	var keys, assignments []string
+	for i := range g.Columns {
+		switch c := &g.Columns[i]; {
 		case c.Key:
-			names, keys, matches = append(names, name), append(keys, references[i]), append(matches, "t."+name+" = "+references[i])
-		case !c.Generated && (references[i] != "" || !c.keptOnUpdate()):
-			updates = append(updates, name+" = EXCLUDED."+name)
+			keys = append(keys, valueOf(i))
+		case g.given[i]+g.resets[i] > 0:
+			assignments = append(assignments, fmt.Sprintf("%s = EXCLUDED.%[1]s", identifier(c.Name)))
 		}
 	}
-	with := "WITH records AS (SELECT " + strings.Join(s.sources, ", ") + ")"
-	s.sql += fmt.Sprintf(" FROM (SELECT DISTINCT ON (%s) * FROM records r ORDER BY %[1]s, r.n DESC) r", strings.Join(keys, ", "))
-	if deleted != "" {
-		with += fmt.Sprintf(", deleted AS (DELETE FROM %s t USING records r WHERE %s AND %s RETURNING 1)", s.Name, deleted, strings.Join(matches, " AND "))
-		s.sql += " WHERE NOT " + deleted + " AND (SELECT count(*) FROM deleted) >= 0" // the count makes the deletion run first
+	insert := g.insert()
+	s := g.source()
+	s.addNumbers()
+	remove := fmt.Sprintf("DELETE FROM %s t USING records r WHERE r.deleted IS NOT NULL AND %s", g.Name, g.matchesKey())
+	sql := fmt.Sprintf("%s FROM (SELECT DISTINCT ON (%s) * FROM records r ORDER BY %[2]s, r.n DESC) r", insert, strings.Join(keys, ", "))
+	switch {
+	case g.rows == len(g.records):
+		sql = " " + sql + g.onConflict(assignments)
+	case g.rows == 0:
+		sql = " " + remove
+	default: // the count makes the deletion run first
+		sql = fmt.Sprintf(", deleted AS (%s RETURNING 1) %s WHERE r.deleted IS NULL AND (SELECT count(*) FROM deleted) >= 0%s", remove, sql, g.onConflict(assignments))
 	}
-	action := "NOTHING"
-	if len(updates) > 0 {
-		action = "UPDATE SET " + strings.Join(updates, ", ")
+	if g.rows < len(g.records) {
+		s.addEach("deleted", "text", func(n int) []byte {
+			if g.records[n].action == deleteRow {
+				return []byte{}
+			}
+			return nil
+		})
 	}
-	s.sql = fmt.Sprintf("%s %s ON CONFLICT (%s) DO %s", with, s.sql, strings.Join(names, ", "), action)
+	return statement{"WITH records AS MATERIALIZED (" + s.query() + ")" + sql, s.params}
 }

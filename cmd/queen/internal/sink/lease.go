@@ -1,6 +1,7 @@
 package sink
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -14,10 +15,11 @@ import (
 	"time"
 
 	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"queenmq/queen/api"
 	"queenmq/queen/client"
+	"queenmq/queen/queentype"
+	"queenmq/queen/sinkwire"
 	"queenmq/store/delay"
 )
 
@@ -34,22 +36,21 @@ const (
 
 var errLag = errors.New("the group has records that it cannot get yet: a sink holds them or has left them to its lease, the group is paused, or a Kafka transaction is open")
 
-// anyPayload makes the JSON library pass over whatever a payload holds, so that one record cannot spoil a response.
-var anyPayload = json.JoinOptions(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
-
-// popResponse is the part of api.Batch that the sink uses.
-type popResponse struct {
-	Success  bool     `json:"success"`
-	LeaseID  string   `json:"leaseId"`
-	Messages []record `json:"messages"`
-	Missing  []string `json:"missing"`
-	Warning  string   `json:"warning"`
+// popHead is the JSON with which the response to a pop starts.
+type popHead struct {
+	Success bool     `json:"success"`
+	LeaseID string   `json:"leaseId"`
+	Missing []string `json:"missing"`
+	Warning string   `json:"warning"`
 }
 
 // request sends a request that may wait for the given time. An error that no retry can fix is fatal.
 func (s *sink) request(ctx context.Context, wait time.Duration, send func(context.Context, *client.Client) error) error {
 	err := s.Brokers.Try(ctx, wait+max(s.Lease/3, requestTimeoutMin), send)
-	if err != nil && ctx.Err() == nil && !s.Brokers.Retriable(err) {
+	switch {
+	case client.HasCode(err, "no_such_route"), client.HasCode(err, "unknown_parameter"):
+		return errOldBroker
+	case err != nil && ctx.Err() == nil && !s.Brokers.Retriable(err):
 		return fatalError{err}
 	}
 	return err
@@ -68,7 +69,8 @@ func (l *lane) pop(ctx context.Context) (*batch, error) {
 		wait = min(wait, max(idleAt.Sub(sent), 0))
 	}
 	query := url.Values{
-		"consumerGroup": {l.db.group()}, "order": {"partition"}, "batch": {strconv.Itoa(l.size)}, "partitions": {strconv.Itoa(partitionsMax)},
+		"consumerGroup": {l.db.group()}, "order": {"partition"}, "format": {sinkwire.Format},
+		"batch": {strconv.Itoa(l.size)}, "partitions": {strconv.Itoa(partitionsMax)},
 		"leaseSeconds": {strconv.Itoa(int(l.Lease.Seconds()))}, "wait": {strconv.FormatBool(wait > 0)}, "timeout": {strconv.FormatInt(wait.Milliseconds()+1, 10)},
 	}
 
@@ -79,23 +81,22 @@ func (l *lane) pop(ctx context.Context) (*batch, error) {
 	defer keep()
 	requests = httptrace.WithClientTrace(requests, &httptrace.ClientTrace{GotFirstResponseByte: func() { keep() }})
 
-	got := popResponse{Messages: l.scratch.records}
+	var got popHead
 	err := l.request(requests, wait, func(ctx context.Context, c *client.Client) error {
-		// With a list of acks, even an empty response has a body, which names a missing topic.
-		body, err := c.WithBuffer(&l.scratch.response).Do(ctx, "POST", client.Path(query, "pop", "queue", l.Topic), []byte(`{"acknowledgments":[]}`))
-		if err == nil && (json.Unmarshal(body, &got, anyPayload) != nil || !got.Success || len(got.Messages) > 0 && got.LeaseID == "") {
-			return client.ErrBadResponse
+		body, err := c.WithBuffer(&l.scratch.response).Do(ctx, "POST", client.Path(query, "pop", "queue", l.Topic), nil)
+		if err != nil {
+			return err
 		}
-		return err
+		return l.scratch.readPop(body, &got)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("pop from %q: %w", l.Topic, err)
 	}
-	l.popped, l.scratch.records = true, got.Messages
+	l.popped = true
 	l.noteTopic(&got)
-	if len(got.Messages) > 0 {
+	if len(l.scratch.records) > 0 {
 		l.report.resumed(groupLag)
-		return &batch{lease: got.LeaseID, records: got.Messages, bytes: l.scratch.response.Len()}, nil
+		return &batch{lease: got.LeaseID, records: l.scratch.records, bytes: l.scratch.response.Len(), blocked: map[int64]*blockage{}}, nil
 	}
 	// Only a pop that did not wait shows that there is no record, because the broker has then asked the database.
 	if l.IdleTimeout > 0 && wait == 0 && l.busy.Load() == 0 && sent.Sub(*l.activeAt.Load()) >= l.IdleTimeout {
@@ -105,6 +106,24 @@ func (l *lane) pop(ctx context.Context) (*batch, error) {
 		delay.Sleep(ctx, batchEvery)
 	}
 	return &batch{}, nil
+}
+
+// readPop reads a response into head and s.records.
+func (s *scratch) readPop(body []byte, head *popHead) error {
+	clear(s.records)
+	s.records = s.records[:0]
+	line, messages, _ := bytes.Cut(body, []byte("\n"))
+	if json.Unmarshal(line, head) != nil || !head.Success || len(messages) > 0 && head.LeaseID == "" {
+		return client.ErrBadResponse
+	}
+	err := sinkwire.Read(messages, func() *queentype.StoredMessage {
+		s.records = append(s.records, record{})
+		return &s.records[len(s.records)-1].StoredMessage
+	})
+	if err != nil {
+		return client.ErrBadResponse
+	}
+	return nil
 }
 
 // checkIdle returns errIdle if the topic exists and the group has no lag. A script takes the end of the sink for a complete copy.
@@ -130,7 +149,7 @@ func (l *lane) checkIdle(ctx context.Context) error {
 }
 
 // noteTopic logs what a response says about the topic.
-func (l *lane) noteTopic(got *popResponse) {
+func (l *lane) noteTopic(got *popHead) {
 	if slices.Contains(got.Missing, l.Topic) {
 		l.report.waiting(topicMissing, l.missingTopic())
 	} else {
@@ -183,7 +202,7 @@ func (l *lane) release(b *batch) {
 
 	var lasts []int // indexes of b.records
 	for i := range b.records {
-		if i+1 == len(b.records) || b.records[i+1].PartitionID != b.records[i].PartitionID || b.records[i].GroupOffset > 0 {
+		if i+1 == len(b.records) || b.records[i+1].PartitionID != b.records[i].PartitionID || b.records[i].isReplay() {
 			lasts = append(lasts, i)
 		}
 	}
@@ -207,7 +226,7 @@ func (l *lane) postpone(ctx context.Context, c *client.Client, b *batch, lasts [
 	acks := make([]api.Ack, len(lasts))
 	for n, i := range lasts {
 		r := &b.records[i]
-		acks[n] = api.Ack{TransactionIDBase64: r.ID.or(r.IDBase64), PartitionID: r.PartitionID, LeaseID: &b.lease, Group: l.db.group(), Status: "postpone"}
+		acks[n] = api.Ack{TransactionIDBase64: r.TransactionID, PartitionID: r.PartitionID, LeaseID: &b.lease, Group: l.db.group(), Status: "postpone"}
 		if b.blocked[r.PartitionID] != nil {
 			acks[n].DelayMs = new(blockedFor.Milliseconds())
 			l.activeUntil(time.Now().Add(blockedFor))
@@ -221,7 +240,7 @@ func (l *lane) postpone(ctx context.Context, c *client.Client, b *batch, lasts [
 		switch refusal := client.ItemError(results[n].Code, results[n].Error); {
 		case refusal.Status >= http.StatusInternalServerError:
 			left, err = append(left, i), refusal
-		case results[n].Canceled && b.records[i].GroupOffset == 0 && i > 0 && b.records[i-1].PartitionID == acks[n].PartitionID: // that ack has not ended the lease
+		case results[n].Canceled && !b.records[i].isReplay() && i > 0 && b.records[i-1].PartitionID == acks[n].PartitionID: // that ack has not ended the lease
 			left = append(left, i-1)
 		}
 	}

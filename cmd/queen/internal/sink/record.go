@@ -6,72 +6,52 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
-	"unicode/utf8"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
 	"queenmq/queen/api"
+	"queenmq/queen/queentype"
 	"queenmq/queen/schemaregistry"
 )
 
-// record is a message on its way to the destination. It has only those fields of api.LeasedMessage that the sink uses,
-// because reading a response takes most of the sink's time.
+// record is a message on its way to the destination.
 type record struct {
-	ID          rawJSON      `json:"transactionId"`
-	IDBase64    []byte       `json:"transactionIdBase64"`
-	Data        rawJSON      `json:"data"`
-	DataBase64  []byte       `json:"dataBase64"`
-	Tombstone   bool         `json:"tombstone"`
-	Key         rawJSON      `json:"key"`
-	KeyBase64   []byte       `json:"keyBase64"`
-	Headers     []api.Header `json:"headers"`
-	Partition   string       `json:"partition"`
-	PartitionID int64        `json:"partitionId,string"`
-	Offset      int64        `json:"offset"`
-	Timestamp   rawJSON      `json:"timestamp"`
-	GroupOffset int64        `json:"groupOffset"`
+	queentype.StoredMessage
 
-	cells      []cell
-	decoded    int   // the bytes of JSON that the registry has made of it, which its cells may keep in memory
-	failure    error // makes it a dead letter
-	superseded bool  // it is a replay that is completed without being written
+	action  action
+	cells   []cell
+	resets  []int  // the columns that an update returns to their defaults
+	decoded int    // the bytes of JSON that the registry has made of it, which its cells may keep in memory
+	rowHash uint64 // of its primary key, once placements has checked it
+	failure error  // makes it a dead letter
 }
 
-// rawJSON is a value within a response, which must outlive it.
-type rawJSON []byte
+// action is what a record does to the table.
+type action uint8
 
-// UnmarshalJSON implements json.Unmarshaler. json.Unmarshal passes a part of its input.
-func (r *rawJSON) UnmarshalJSON(text []byte) error {
-	*r = text
-	return nil
-}
+const (
+	insertRow   action = iota // or pass it to the function
+	upsertRow                 // update the row with its primary key, or else insert one
+	updateRow                 // it lacks values, so it is a dead letter if there is no row to update
+	amendRow                  // update the row if there is one; a replay that later records have partly overwritten
+	deleteRow                 // delete the row if there is one
+	expectNoRow               // a tombstone without --upsert, which is a dead letter if its row exists
+	superseded                // a replay that is completed without being written
+)
 
-// or returns the bytes of a string, or else those of its field in base64.
-func (r rawJSON) or(binary []byte) []byte {
-	if len(r) > 0 && r[0] == '"' {
-		return unquote(r)
-	}
-	return binary
-}
+// changesRow reports whether the result of an action depends on the order of a row's records.
+func (a action) changesRow() bool { return a >= upsertRow && a <= deleteRow }
 
-// cell is the value of one column, as PostgreSQL's text for it. nil is NULL.
+// mayInsert reports whether an action can use the defaults of columns.
+func (a action) mayInsert() bool { return a == insertRow || a == upsertRow }
+
+// cell is the value of one column.
 type cell struct {
 	column int
-	text   []byte
-}
-
-// scratch holds what a lane reuses from one record or batch to the next.
-type scratch struct {
-	response bytes.Buffer
-	records  []record
-	input    bytes.Buffer
-	decoder  jsontext.Decoder
-	cells    []cell
-	given    []bool // by column
+	text   []byte // PostgreSQL's input; nil is NULL
+	zoned  bool   // text may have a time zone that the column would ignore; see prepare
 }
 
 // registryError means that a record's schema could not be loaded.
@@ -79,13 +59,17 @@ type registryError struct{ error }
 
 func (e registryError) Unwrap() error { return e.error }
 
-var errBinaryKey = badRecord("the record's key is binary, and the registry has no schema that fits it. Only a bytea column can take it. For another, produce keys as text, or convert them in a --function")
+func (r *record) isTombstone() bool { return r.Value == nil }
+func (r *record) isReplay() bool    { return r.GroupOffset > 0 }
+
+// isWritten reports whether a statement must handle the record.
+func (r *record) isWritten() bool { return r.failure == nil && r.action != superseded }
 
 func (r *record) size() (bytes int) {
 	for _, c := range r.cells {
-		bytes += len(c.text) + 32
+		bytes += len(c.text) + 40
 	}
-	return max(bytes, r.decoded)
+	return max(bytes, r.decoded) + 8*len(r.resets)
 }
 
 // find returns the index of a column's cell, or -1.
@@ -97,144 +81,105 @@ func (r *record) find(column int) int {
 func (r *record) has(column int) bool { return r.find(column) >= 0 }
 
 // reason returns the failure as text that PostgreSQL can store.
-func (r *record) reason() string {
-	return strings.ReplaceAll(strings.ToValidUTF8(fmt.Sprintf("%.*s", reasonCharsMax, r.failure.Error()), "\ufffd"), "\x00", "\ufffd")
+func (r *record) reason() string { return storable(r.failure) }
+
+// reasonCharsMax limits the text of an error, which may quote a whole record.
+const reasonCharsMax = 1000
+
+func storable(err error) string {
+	return strings.ReplaceAll(strings.ToValidUTF8(fmt.Sprintf("%.*s", reasonCharsMax, err.Error()), "\ufffd"), "\x00", "\ufffd")
 }
 
-func (r *record) rawValue() []byte {
-	if r.Data != nil {
-		return r.Data
+// header returns the value of the last header with a name, or nil.
+func (r *record) header(name string) (value []byte) {
+	for _, h := range r.Headers {
+		if h.Key == name {
+			value = h.Value
+		}
 	}
-	return r.DataBase64
+	return value
 }
 
-func (r *record) rawKey() []byte { return r.Key.or(r.KeyBase64) }
-
-// value returns the value as JSON. It returns nil for a tombstone, and for bytes that are not JSON and have no schema.
-func (r *record) value(ctx context.Context, registry *schemaregistry.Registry) ([]byte, error) {
-	if r.Tombstone {
-		return nil, nil
-	}
-	switch d := registry.DecodeWithHeader(ctx, api.HeaderValue(r.Headers, "__value_schema_id"), r.rawValue()); {
+// value returns the value as JSON, which is nil for a tombstone. Without a schema, that JSON has not been validated.
+func (r *record) value(ctx context.Context, registry *schemaregistry.Registry) (schemaregistry.Decoded, error) {
+	d := registry.DecodeWithHeader(ctx, r.header("__value_schema_id"), r.Value)
+	switch {
 	case d.SchemaMissing():
-		return nil, registryError{fmt.Errorf("the value has %s: %w", d.SchemaName(), d.Err)}
+		return schemaregistry.Decoded{}, registryError{fmt.Errorf("the value has %s: %w", d.SchemaName(), d.Err)}
 	case d.Err != nil:
-		return nil, badRecord("the value cannot be decoded: %w", d.Err)
+		return schemaregistry.Decoded{}, badRecord("the value cannot be decoded: %w", d.Err)
 	case d.Replaced:
-		return nil, badRecord("the value has a string that is not valid Unicode")
+		return schemaregistry.Decoded{}, badRecord("the value has a string that is not valid Unicode")
 	case d.JSON != nil:
 		r.decoded += len(d.JSON)
-		return d.JSON, nil
-	case r.Data != nil:
-		return r.Data, nil
+	default:
+		d.JSON = r.plainValue()
 	}
-	if text := bytes.Trim(bytes.TrimPrefix(r.DataBase64, []byte("\ufeff")), " \t\r\n"); jsontext.Value(text).IsValid(jsontext.AllowDuplicateNames(true)) {
-		return text, nil
-	}
-	return nil, nil
+	return d, nil
 }
 
-// notJSON says why value has returned nil for a record that is no tombstone.
+// plainValue returns the value without a byte order mark, and without the white space of JSON around it.
+func (r *record) plainValue() []byte {
+	return bytes.Trim(bytes.TrimPrefix(r.Value, []byte("\ufeff")), " \t\r\n")
+}
+
+// notJSON says why a value without a schema is not valid JSON.
 func (r *record) notJSON() error {
-	cause := json.Unmarshal(r.rawValue(), new(jsontext.Value))
+	cause := json.Unmarshal(r.plainValue(), new(jsontext.Value), jsontext.AllowDuplicateNames(true))
 	if syntax, ok := errors.AsType[*jsontext.SyntacticError](cause); ok {
 		cause = fmt.Errorf("%w at byte %d", syntax.Err, syntax.ByteOffset)
 	}
 	return badRecord("the value is not JSON, and has no schema id: %w", cause)
 }
 
-// key returns the key as JSON. A key that is no JSON object or string counts as text. The result is nil if there is no key,
-// or if it is binary and has no schema. Any binary key, such as an integer or a UUID, can look as if it had a schema id.
-func (r *record) key(ctx context.Context, registry *schemaregistry.Registry) (text []byte, decoded bool, _ error) {
-	raw := r.rawKey()
-	switch d := registry.DecodeWithHeader(ctx, api.HeaderValue(r.Headers, "__key_schema_id"), raw); {
+// key returns the key as JSON, and with a Format if it has a schema. A key that is no JSON object or string counts as text.
+// The JSON is nil if there is no key, or if it is binary and has no schema. Any binary key, such as an integer or a UUID, can
+// look as if it had a schema id.
+func (r *record) key(ctx context.Context, registry *schemaregistry.Registry) (key schemaregistry.Decoded, _ error) {
+	switch d := registry.DecodeWithHeader(ctx, r.header("__key_schema_id"), r.Key); {
 	case d.JSON != nil && !d.Replaced:
 		r.decoded += len(d.JSON)
-		return d.JSON, true, nil
+		return d, nil
 	case d.SchemaMissing() && !errors.Is(d.Err, schemaregistry.ErrNotInRegistry):
-		return nil, false, registryError{fmt.Errorf("the key has %s: %w", d.SchemaName(), d.Err)}
-	case raw == nil || !isText(raw):
-		return nil, false, nil
+		return key, registryError{fmt.Errorf("the key has %s: %w", d.SchemaName(), d.Err)}
+	case r.Key == nil || !isText(r.Key):
+		return key, nil
 	}
-	if v := jsontext.Value(raw); (v.Kind() == '{' || v.Kind() == '"') && v.IsValid() {
-		return bytes.TrimSpace(raw), false, nil
+	key.JSON = bytes.Trim(r.Key, " \t\r\n")
+	if !isObject(key.JSON) && !isString(key.JSON) || !jsontext.Value(key.JSON).IsValid() {
+		key.JSON = quote(r.Key)
 	}
-	return quote(raw), false, nil
+	return key, nil
 }
 
 // headers returns the headers as in the HTTP API, except that text with a NUL is in base64 too.
 func (r *record) headers() []byte {
+	if len(r.Headers) == 0 {
+		return []byte("[]")
+	}
 	headers := make([]api.Header, len(r.Headers))
 	for i, h := range r.Headers {
+		headers[i].Key = h.Key
 		if !isText([]byte(h.Key)) {
-			h.Key, h.KeyBase64 = "", []byte(h.Key)
+			headers[i] = api.Header{KeyBase64: []byte(h.Key)}
 		}
-		if h.Value != nil && !isText([]byte(*h.Value)) {
-			h.Value, h.ValueBase64 = nil, []byte(*h.Value)
+		if h.Value != nil && isText(h.Value) {
+			headers[i].Value = new(string(h.Value))
+		} else {
+			headers[i].ValueBase64 = h.Value
 		}
-		headers[i] = h
 	}
 	text, _ := json.Marshal(headers) // it fails only for invalid UTF-8
 	return text
 }
 
-// time returns the record's timestamp as JSON.
-func (r *record) time() []byte {
-	ms, err := strconv.ParseInt(string(r.Timestamp), 10, 64)
-	if err != nil || ms < 0 {
-		return []byte("null")
-	}
-	return time.UnixMilli(ms).UTC().AppendFormat(nil, `"2006-01-02T15:04:05.000Z"`)
-}
+// millis returns the record's timestamp. As in Kafka, -1 means none.
+func (r *record) millis() int64 { return max(r.Timestamp.UnixMilli(), -1) }
 
-// isText reports whether PostgreSQL can store bytes as text.
-func isText(b []byte) bool { return utf8.Valid(b) && bytes.IndexByte(b, 0) < 0 }
-
-// quote returns UTF-8 as a JSON string.
-func quote(text []byte) []byte {
-	quoted, _ := jsontext.AppendQuote(nil, text)
-	return quoted
-}
-
-// unquote returns the text of a valid JSON string.
-func unquote(quoted []byte) []byte {
-	if bytes.IndexByte(quoted, '\\') < 0 {
-		return quoted[1 : len(quoted)-1]
+// appendTime appends the record's timestamp as JSON.
+func (r *record) appendTime(b []byte) []byte {
+	if r.millis() < 0 {
+		return append(b, "null"...)
 	}
-	text, _ := jsontext.AppendUnquote(nil, quoted)
-	return text
-}
-
-// members calls f for each member of a JSON object, or for each element of an array with a nil name. The arguments may be parts of text.
-func (s *scratch) members(text []byte, f func(name, value []byte) error) error {
-	s.input = *bytes.NewBuffer(text)
-	d := &s.decoder
-	d.Reset(&s.input, jsontext.AllowDuplicateNames(true))
-	next := func() ([]byte, error) {
-		v, err := d.ReadValue()
-		return text[d.InputOffset()-int64(len(v)) : d.InputOffset()], err
-	}
-	_, err := d.ReadToken()
-	for err == nil && d.PeekKind() != '}' && d.PeekKind() != ']' {
-		var name, value []byte
-		if text[0] == '{' {
-			name, err = next()
-		}
-		if err == nil {
-			value, err = next()
-		}
-		if err != nil {
-			break
-		}
-		if name != nil {
-			name = unquote(name)
-		}
-		if err := f(name, value); err != nil {
-			return err
-		}
-	}
-	if err != nil {
-		return badRecord("the JSON is not valid Unicode: %w", err)
-	}
-	return nil
+	return r.Timestamp.UTC().AppendFormat(b, `"2006-01-02T15:04:05.000Z"`)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -12,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"queenmq/queen/client"
+	"queenmq/queen/queentype"
 	"queenmq/queen/schemaregistry"
 	"queenmq/store/delay"
 )
@@ -39,24 +41,36 @@ type Config struct {
 	Registry *schemaregistry.Registry
 	Database *pgx.ConnConfig
 	Schema   string // Queen's
+	// SearchPath is set in each transaction, unless it is empty.
+	SearchPath string
 
 	Topic string
-	Group string // empty: "sink." and the qualified name of the table or function
+	Group string // empty: the brokers choose it
 
 	Table, Function     string // as in SQL
 	Upsert              bool
+	ReplaceRows         bool // an update returns the columns that a record omits to their defaults
+	AnyOrder            bool // a row's records may be in several partitions
+	IntegerKeys         bool // keys for an integer column are binary, whatever else they could be
 	IgnoreUnknownFields bool
+	// Epoch has the unit of bare numbers in the columns for times, by column. The name "" stands for all others.
+	Epoch map[string]time.Duration
 
 	Lease       time.Duration // whole seconds
 	IdleTimeout time.Duration // 0: never
 	Log         *slog.Logger
 }
 
+// role returns the name of the sink's role in PostgreSQL.
+func (c *Config) role() string { return c.Database.User }
+
 // sink is one call of Run.
 type sink struct {
 	Config
-	db     *database
-	report report
+	db         *database
+	report     report
+	placements placements
+	histories  histories
 
 	busy     atomic.Int32 // the lanes that hold a batch
 	activeAt atomic.Pointer[time.Time]
@@ -72,9 +86,10 @@ func (e fatalError) Unwrap() error { return e.error }
 // errIdle ends a lane that has reached the idle timeout.
 var errIdle = errors.New("idle")
 
-// Run copies records until ctx ends or the sink is idle, and then returns nil. It logs and retries any failure that may pass.
+// Run copies records until ctx ends or the sink is idle, and then returns nil, unless an idle sink has made only dead letters.
+// It logs and retries any failure that may pass.
 func Run(ctx context.Context, cfg Config) error {
-	s := &sink{Config: cfg, report: report{log: cfg.Log, waits: map[subject]wait{}}}
+	s := &sink{Config: cfg, report: report{log: cfg.Log, waits: map[subject]*wait{}}}
 	s.db = newDatabase(&s.Config)
 	defer s.db.close()
 	s.activeUntil(time.Now())
@@ -85,20 +100,28 @@ func Run(ctx context.Context, cfg Config) error {
 	defer stopWrites()
 	context.AfterFunc(ctx, func() { time.AfterFunc(stopGrace, stopWrites) })
 
-	var running sync.WaitGroup
+	reports, stopReports := context.WithCancel(context.WithoutCancel(ctx))
+	var running, reporting sync.WaitGroup
+	reporting.Go(func() { s.sendReports(reports) })
 	var failures [lanes]error
 	for i := range lanes {
 		running.Go(func() {
 			// An idle lane leaves the other to decide for itself, because that may be receiving a batch.
-			failures[i] = (&lane{sink: s, writes: writes, size: recordsFirst}).run(ctx)
+			failures[i] = (&lane{sink: s, writes: writes, size: recordsFirst, scratch: scratch{ownSchemas: map[int]schemaOwner{}}}).run(ctx)
 			if failures[i] != nil {
 				stop()
 			}
 		})
 	}
 	running.Wait()
+	stopReports()
+	reporting.Wait()
 	if s.db.started() {
 		s.Log.Info("sink stopped", "written", s.written.Load(), "deadLetters", s.dead.Load())
+	}
+	if ctx.Err() == nil && s.written.Load() == 0 && s.dead.Load() > 0 { // a script takes the end of an idle sink for a copy
+		return fmt.Errorf("no record was written, and %d became dead letters. To see why, run: %s", s.dead.Load(),
+			queentype.Command("dlq list", []string{s.Topic}, []string{"--group=" + s.db.group()}))
 	}
 	return cmp.Or(failures[:]...)
 }
@@ -144,6 +167,9 @@ func (l *lane) run(ctx context.Context) error {
 // next handles one batch, or one pop without records. After an error, it returns the step that has failed.
 func (l *lane) next(ctx context.Context) (subject, error) {
 	to, err := l.db.destination(ctx)
+	if err == nil {
+		err = l.register(ctx, to)
+	}
 	if err != nil {
 		return stepConnect, err
 	}
@@ -175,6 +201,29 @@ func (l *lane) next(ctx context.Context) (subject, error) {
 	}
 	l.resize(b)
 	return stepWrite, nil
+}
+
+// register tells the brokers what the sink writes to, unless they know it. They choose the group, so that no new name for
+// the destination makes a sink write the topic again.
+func (s *sink) register(ctx context.Context, to *definition) error {
+	known, start := s.db.known.Load(), to.start
+	start.Group = s.db.group()
+	if known != nil && *known == start {
+		return nil
+	}
+	err := s.request(ctx, 0, func(ctx context.Context, c *client.Client) error {
+		started, err := c.StartSink(ctx, start)
+		if err == nil && started.Group == "" {
+			return client.ErrBadResponse
+		} else if err == nil {
+			start.Group = started.Group
+		}
+		return err
+	})
+	if err == nil && s.db.known.CompareAndSwap(known, &start) && known == nil {
+		s.Log.Info("sink started", "topic", s.Topic, "group", start.Group, start.Kind, start.Name)
+	}
+	return err
 }
 
 // resize chooses the size of the next batch.

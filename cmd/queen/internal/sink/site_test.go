@@ -207,7 +207,8 @@ func (c *scene) parse(url string) *pgx.ConnConfig {
 	return database
 }
 
-func upsert(cfg *sink.Config) { cfg.Upsert = true }
+// upsert also states that order does not matter, because tests choose the partitions of their records.
+func upsert(cfg *sink.Config) { cfg.Upsert, cfg.AnyOrder = true, true }
 
 // start runs a sink until stop is called, or the test ends.
 func (c *scene) start(changes ...func(*sink.Config)) (stop func()) {
@@ -229,10 +230,33 @@ func (c *scene) start(changes ...func(*sink.Config)) (stop func()) {
 // drain runs a sink until it is idle.
 func (c *scene) drain(changes ...func(*sink.Config)) {
 	c.Helper()
-	ctx, cancel := context.WithTimeout(c.Context(), 2*time.Minute)
+	c.must(c.runUntilIdle(changes...))
+}
+
+const onlyDeadLetters = "no record was written"
+
+// drainAnyway is drain for records that may all become dead letters.
+func (c *scene) drainAnyway(changes ...func(*sink.Config)) {
+	c.Helper()
+	if err := c.runUntilIdle(changes...); err != nil && !strings.Contains(err.Error(), onlyDeadLetters) {
+		c.Fatal(err)
+	}
+}
+
+func (c *scene) runUntilIdle(changes ...func(*sink.Config)) error {
+	c.Helper()
+	ctx, cancel := context.WithTimeout(c.Context(), time.Minute)
 	defer cancel()
 	err := sink.Run(ctx, c.config(append(changes, func(cfg *sink.Config) { cfg.IdleTimeout = time.Millisecond })...))
-	c.must(cmp.Or(err, ctx.Err()))
+	return cmp.Or(err, ctx.Err())
+}
+
+func (c *scene) awaitNoLag() {
+	c.Helper()
+	poll.Until(c, "the group has no lag", func() bool {
+		depth, err := c.api.Depth(c.Context(), c.name, url.Values{"group": {c.group()}})
+		return err == nil && depth.TotalPending == 0
+	})
 }
 
 func (c *scene) group() string { return "sink." + c.name + ".t" }

@@ -1,15 +1,13 @@
 package sink
 
 import (
+	"bytes"
 	"cmp"
-	"context"
-	"errors"
 	"fmt"
+	"maps"
 	"slices"
-	"strconv"
-	"strings"
-
-	"queenmq/queen/schemaregistry"
+	"unicode"
+	"unicode/utf8"
 )
 
 // The columns that take a part of the record itself, and no field.
@@ -24,24 +22,40 @@ const (
 
 var recordColumns = []string{keyColumn, valueColumn, partitionColumn, offsetColumn, timestampColumn, headersColumn}
 
-// description is the result of table.sql and of function.sql.
+// description is the result of table.sql and of function.sql. The facts about a table include its partitions.
 type description struct {
+	OID      uint32
 	Name     string // qualified and quoted; empty if it does not exist
 	Kind     string // pg_class.relkind or pg_proc.prokind
 	Unlogged bool
 	Columns  []column
+
+	PrimaryKey  string // the constraint's quoted name, if ON CONFLICT can use it
+	ExactKeys   bool   // equal primary keys cannot differ, as citext and numeric can
+	Selectable  bool
+	RowSecurity bool // policies apply to the role
+	Deletable   bool // they may let the role delete a row
+
+	InsertTriggers bool
+	ChangeTriggers bool // for UPDATE or DELETE
+	ColumnTriggers bool // for UPDATE OF columns
+	Referenced     bool // by a foreign key
+	ReadsRows      bool // a rule, a foreign key, or a function in a default or a check may depend on the table's other rows
+	Constrained    bool // more than NOT NULL and the primary key can refuse a row
+
+	text string // the JSON that it was read from
 }
 
 // table is the destination of --table. Its lists hold indexes of Columns.
 type table struct {
 	*description
-	cfg       *Config
-	fields    map[string]int // the columns that take a field, by name
-	parts     []int          // the recordColumns that it has
-	keys      []int          // with --upsert, the primary key
-	keyFields []int          // those of keys that take a field
-	// uniform lists the columns that a statement names for all its rows or for none, because no expression stands for their absence.
-	uniform []int
+	cfg    *Config
+	fields map[string]int // the columns that can take a field, by name
+	folded map[string]int // the same by the result of fold; -1 if several columns have it
+	parts  []int          // the recordColumns that it has
+	keys   []int          // the primary key, if records can give it
+	// keyFields lists those of keys that take a field.
+	keyFields []int
 	// keepsValue and keepsKey say that the table has valueColumn and keyColumn.
 	keepsValue, keepsKey bool
 	// takesAnyBytes means that valueColumn is a bytea, and that each other column has a default.
@@ -59,205 +73,124 @@ func newTable(cfg *Config, d *description) (destination, error) {
 	case d.Unlogged:
 		return nil, setupError{fmt.Errorf("%s is unlogged, or has an unlogged or foreign partition. A crash could lose rows while the group's offsets stay, so use ALTER TABLE … SET LOGGED", d.Name)}
 	}
-	t := &table{description: d, cfg: cfg, fields: map[string]int{}}
+	t := &table{description: d, cfg: cfg, fields: map[string]int{}, folded: map[string]int{}}
 	needsField := false
-	for i, c := range d.Columns {
-		isPart, isKey := slices.Contains(recordColumns, c.Name), c.Key && cfg.Upsert
-		switch {
-		case c.Generated && isKey:
-			return nil, setupError{fmt.Errorf("--upsert needs a primary key that the records give, but column %q of %s is GENERATED ALWAYS", c.Name, d.Name)}
-		case c.Generated:
-		case isPart:
+	for i := range d.Columns {
+		switch c := &d.Columns[i]; {
+		case !slices.Contains(recordColumns, c.Name):
+			t.addField(i)
+			needsField = needsField || !c.hasDefault()
+		case !c.Generated && c.Identity != "a":
 			t.parts = append(t.parts, i)
 			t.keepsValue, t.keepsKey = t.keepsValue || c.Name == valueColumn, t.keepsKey || c.Name == keyColumn
 			t.takesAnyBytes = t.takesAnyBytes || c.Name == valueColumn && c.isBytea()
-		default:
-			t.fields[c.Name], needsField = i, needsField || c.Default == "" && !c.Identity
-		}
-		if !c.Generated && !isKey && (c.Identity || cfg.Upsert && c.keptOnUpdate()) {
-			t.uniform = append(t.uniform, i)
-		}
-		if isKey {
-			t.keys = append(t.keys, i)
-		}
-		if isKey && !isPart {
-			t.keyFields = append(t.keyFields, i)
 		}
 	}
 	t.takesAnyBytes = t.takesAnyBytes && !needsField
-	if cfg.Upsert && len(t.keys) == 0 {
-		return nil, setupError{fmt.Errorf("--upsert needs a primary key, and %s has none", d.Name)}
+	if err := cmp.Or(t.findKeys(), t.setUnits()); err != nil {
+		return nil, setupError{err}
 	}
 	return t, nil
 }
 
-// row collects the cells of one record. After an error it goes on, so that even a bad record shows its primary key.
-type row struct {
-	*table
-	*record
-	*scratch
-	bad, unknown error // the first of each kind
+func (t *table) addField(i int) {
+	name := t.Columns[i].Name
+	t.fields[name] = i
+	folded := string(fold(nil, []byte(name)))
+	if _, taken := t.folded[folded]; taken {
+		i = -1
+	}
+	t.folded[folded] = i
 }
 
-func (t *table) convert(ctx context.Context, r *record, s *scratch) error {
-	if cap(s.cells)-len(s.cells) < len(t.Columns) {
-		s.cells = make([]cell, 0, max(len(t.Columns), 4096))
-	}
-	start := len(s.cells)
-	s.given = append(s.given[:0], make([]bool, len(t.Columns))...)
-	w := row{table: t, record: r, scratch: s}
-	err := w.fill(ctx)
-	r.cells = s.cells[start:]
-	return cmp.Or(err, w.bad, w.unknown)
-}
-
-// fill returns only the errors of the registry.
-func (w *row) fill(ctx context.Context) error {
-	value, err := w.value(ctx, w.cfg.Registry)
-	switch _, waits := errors.AsType[registryError](err); {
-	case w.takesAnyBytes && (!waits || errors.Is(err, schemaregistry.ErrNotInRegistry)): // they only look as if they had a schema
-		err = nil
-	case !waits:
-		w.fail(err)
-		err = nil
-	}
-	switch {
-	case w.Tombstone && !w.cfg.Upsert && !w.keepsKey:
-		w.fail(badRecord("a tombstone has no row to append; use --upsert, or add the column %s", keyColumn))
-	case value != nil && value[0] == '{':
-		w.fail(w.members(value, func(name, value []byte) error {
-			w.setField(name, value)
+// findKeys sets keys and keyFields. Without --upsert, a primary key that stands for a record and not for a row is left out.
+func (t *table) findKeys() error {
+	for i, c := range t.Columns {
+		isPart := slices.Contains(recordColumns, c.Name)
+		switch {
+		case !c.Key:
+			continue
+		case c.Generated && t.cfg.Upsert:
+			return fmt.Errorf("--upsert needs a primary key that the records give, but column %q of %s is GENERATED ALWAYS from an expression", c.Name, t.Name)
+		case c.Generated || isPart && c.Name != keyColumn && !t.cfg.Upsert:
+			t.keys, t.keyFields = nil, nil
 			return nil
-		}))
-	case w.Tombstone || w.keepsValue:
-	case value == nil:
-		w.fail(w.notJSON())
-	default:
-		w.fail(badRecord("the value is not an object, so it has no fields; a column %s can take it", valueColumn))
+		case !isPart:
+			t.keyFields = append(t.keyFields, i)
+		}
+		t.keys = append(t.keys, i)
 	}
-	for _, i := range w.parts {
-		err = cmp.Or(err, w.setPart(ctx, i, value))
+	if t.cfg.Upsert && len(t.keys) == 0 {
+		return fmt.Errorf("--upsert needs a primary key, and %s has none", t.Name)
 	}
-	return cmp.Or(w.completeKey(ctx), err)
+	return nil
 }
 
-func (w *row) fail(err error) { w.bad = cmp.Or(w.bad, err) }
-
-func (w *row) set(column int, text []byte) {
-	if w.given[column] {
-		w.fail(badRecord("the value has two fields for column %q", w.Columns[column].Name))
-		return
+// setUnits applies --epoch.
+func (t *table) setUnits() error {
+	for i := range t.Columns {
+		t.Columns[i].unit = t.cfg.Epoch[""]
 	}
-	w.given[column], w.scratch.cells = true, append(w.scratch.cells, cell{column, text})
-}
-
-func (w *row) setJSON(column int, value []byte) {
-	text, err := w.Columns[column].text(value)
-	w.fail(err)
-	w.set(column, text)
+	for _, name := range slices.Sorted(maps.Keys(t.cfg.Epoch)) {
+		switch i, found := t.fields[name]; {
+		case name == "":
+		case !found || t.Columns[i].timeKind() == 0:
+			return fmt.Errorf("--epoch names %q, but %s has no such column for a date, a time or an interval", name, t.Name)
+		default:
+			t.Columns[i].unit = t.cfg.Epoch[name]
+		}
+	}
+	return nil
 }
 
 // columnFor finds a field's column. PostgreSQL folds a name without quotes to lower case, so orderId also fits orderid.
-func (t *table) columnFor(field []byte) (int, bool) {
-	i, found := t.fields[string(field)]
-	if !found {
-		i, found = t.fields[strings.ToLower(string(field))]
+// Otherwise it fits order_id loosely: a field with a better name has precedence.
+func (t *table) columnFor(field []byte) (column int, loose, found bool) {
+	if i, found := t.fields[string(field)]; found {
+		return i, false, true
 	}
-	return i, found
+	var buffer [64]byte
+	if i, found := t.fields[string(appendLower(buffer[:0], field))]; found {
+		return i, false, true
+	}
+	i, found := t.folded[string(fold(buffer[:0], field))]
+	return i, true, found && i >= 0
 }
 
-func (w *row) setField(name, value []byte) {
-	i, found := w.columnFor(name)
-	switch {
-	case found:
-		w.setJSON(i, value)
-	case w.unknown != nil || w.keepsValue || w.cfg.IgnoreUnknownFields:
-	case slices.ContainsFunc(w.Columns, func(c column) bool { return c.Name == string(name) && c.Generated }):
-		w.unknown = fmt.Errorf("the field %.100q cannot be written, because its column in %s is GENERATED ALWAYS. Change the column, as to an identity BY DEFAULT, "+
-			"or pass --ignore-unknown-fields", name, w.Name)
-	case slices.Contains(recordColumns, string(name)):
-		w.unknown = fmt.Errorf("the field %q cannot be written, because a column of that name takes a part of the record. Add the column %s, or pass --ignore-unknown-fields", name, valueColumn)
-	default:
-		w.unknown = fmt.Errorf("the field %.100q has no column in %s. Add the column, or pass --ignore-unknown-fields", name, w.Name)
-	}
+func (t *table) hasField(name string) bool {
+	_, found := t.fields[name]
+	return found
 }
 
-// setPart sets one of the recordColumns. value is the record's value as JSON, if it has one.
-func (w *row) setPart(ctx context.Context, i int, value []byte) error {
-	switch c := &w.Columns[i]; {
-	case c.Name == keyColumn:
-		return w.setKey(ctx, i)
-	case c.Name == partitionColumn:
-		w.setJSON(i, quote([]byte(w.Partition)))
-	case c.Name == offsetColumn:
-		w.set(i, strconv.AppendInt(nil, w.Offset, 10))
-	case c.Name == timestampColumn && c.Category == "N":
-		w.set(i, w.Timestamp)
-	case c.Name == timestampColumn:
-		w.setJSON(i, w.time())
-	case c.Name == headersColumn:
-		w.set(i, w.headers())
-	case w.Tombstone: // the remaining cases are those of valueColumn
-		w.set(i, nil)
-	case c.isBytea():
-		w.set(i, byteaText(w.rawValue()))
-	case value != nil:
-		w.setJSON(i, value)
-	case c.isJSON():
-		w.fail(w.notJSON())
-	default:
-		w.set(i, w.rawValue())
+// fold appends a name in lower case and without the underscores between its words. Leading ones stay, because _id is not id.
+func fold(b, name []byte) []byte {
+	words := bytes.TrimLeft(name, "_")
+	b = append(b, name[:len(name)-len(words)]...)
+	for word := range bytes.SplitSeq(words, []byte("_")) {
+		b = appendLower(b, word)
 	}
-	return nil
+	return b
 }
 
-// setKey puts the whole record key in keyColumn.
-func (w *row) setKey(ctx context.Context, i int) error {
-	if raw := w.rawKey(); raw == nil || w.Columns[i].isBytea() {
-		w.set(i, byteaText(raw))
-		return nil
+func appendLower(b, name []byte) []byte {
+	for _, r := range string(name) {
+		b = utf8.AppendRune(b, unicode.ToLower(r))
 	}
-	key, _, err := w.key(ctx, w.cfg.Registry)
-	if key == nil {
-		w.fail(errBinaryKey)
-	} else {
-		w.setJSON(i, key)
-	}
-	return err
-}
-
-// completeKey takes the columns of the primary key that the value lacks from the record key.
-func (w *row) completeKey(ctx context.Context) error {
-	missing := func(i int) bool { return !w.given[i] }
-	if slices.ContainsFunc(w.keyFields, missing) && w.rawKey() != nil {
-		switch key, decoded, err := w.key(ctx, w.cfg.Registry); {
-		case err != nil:
-			return err
-		case len(w.keyFields) == 1 && !decoded && w.Columns[w.keyFields[0]].isBytea():
-			w.set(w.keyFields[0], byteaText(w.rawKey()))
-		case key == nil:
-			w.fail(errBinaryKey)
-		case key[0] == '{':
-			w.fail(w.members(key, func(name, value []byte) error {
-				if i, found := w.columnFor(name); found && w.Columns[i].Key && missing(i) {
-					w.setJSON(i, value)
-				}
-				return nil
-			}))
-		case len(w.keyFields) == 1:
-			w.setJSON(w.keyFields[0], key)
-		}
-	}
-	if at := slices.IndexFunc(w.keyFields, missing); at >= 0 {
-		w.fail(badRecord("neither the value nor the key has the field %q of the primary key", w.Columns[w.keyFields[at]].Name))
-	}
-	if w.Tombstone && w.cfg.Upsert && w.rawKey() == nil {
-		w.fail(badRecord("a tombstone without a key names no row"))
-	}
-	return nil
+	return b
 }
 
 // hasKey reports whether a converted record has all columns of the primary key.
 func (t *table) hasKey(r *record) bool {
-	return !slices.ContainsFunc(t.keys, func(i int) bool { return !r.has(i) })
+	return len(t.keys) > 0 && !slices.ContainsFunc(t.keys, func(i int) bool { return !r.has(i) })
+}
+
+// statements returns one statement for all records if that gives the same rows as each record alone, and otherwise a loop.
+func (t *table) statements(records []*record) []statement {
+	switch g := t.groupOf(records); {
+	case g.insertsAtOnce():
+		return []statement{g.insertAll()}
+	case g.upsertsAtOnce():
+		return []statement{g.upsertAll()}
+	}
+	return t.loop(records)
 }

@@ -13,31 +13,22 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// beginSQL keeps a transaction from holding the table's locks for long: while it waits for another, or once the sink is frozen.
+// beginTemplate keeps a transaction from holding the table's locks for long: while it waits for another, or once the sink is frozen.
 // No statement is run often enough to repay compiling it.
-const beginSQL = `BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL jit = off; SET LOCAL lock_timeout = '5s'; SET LOCAL idle_in_transaction_session_timeout = %d`
-
-// reasonCharsMax limits the error of a dead letter, which may quote a whole record.
-const reasonCharsMax = 1000
-
-// statement is a SQL statement with binary parameters.
-type statement struct {
-	sql    string
-	params [][]byte
-}
-
-// refusedError is an error of the statement that is worth waiting for, but may concern only one record, as with row-level
-// security. An error of the connection, the server, or another transaction is none.
-type refusedError struct{ error }
+const beginTemplate = `BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL jit = off; SET LOCAL lock_timeout = '5s'; SET LOCAL idle_in_transaction_session_timeout = %d`
 
 var binaryParams = []int16{pgx.BinaryFormatCode}
 
-// commit writes and acknowledges records in one transaction. A badRecordError means that at least one of them cannot be written.
-// With errStartOver, the records must be popped again. After any other error, the transaction may have committed.
+// commit writes and acknowledges records in one transaction. After a refusedError, nothing has changed. With errStartOver,
+// the records must be popped again. After any other error, the transaction may have committed.
 func (db *database) commit(ctx context.Context, to *definition, b *batch, records []*record) error {
-	var write statement
-	if rows := slices.DeleteFunc(slices.Clone(records), func(r *record) bool { return r.failure != nil || r.superseded }); len(rows) > 0 {
-		write = to.statement(rows)
+	rows := slices.DeleteFunc(slices.Clone(records), func(r *record) bool { return !r.isWritten() })
+	if err := to.prepare(ctx, db, rows); err != nil {
+		return err
+	}
+	var write []statement
+	if len(rows) > 0 {
+		write = to.statements(rows)
 	}
 	return db.use(ctx, func(ctx context.Context) error {
 		if b.conn != nil && b.conn != db.conn { // a refusal of a former primary must not become a dead letter
@@ -48,16 +39,10 @@ func (db *database) commit(ctx context.Context, to *definition, b *batch, record
 		text, err := db.begin(ctx, write)
 		b.writeTime += time.Since(began)
 		switch {
-		case blamesRecord(err):
-			return cmp.Or(db.rollback(ctx), error(badRecordError{explain(err)}))
 		case hasState(err, "25006"):
 			return fmt.Errorf("%w PostgreSQL at %s is a standby or read-only; list all its hosts in --database-url", explain(err), db.address())
-		case lacksPrivilege(err): // this may concern one record too, as a tombstone needs DELETE
-			return refusedError{fmt.Errorf("%w Grant role %q the privilege on that object", explain(err), db.cfg.Database.User)}
-		case hasState(err, "") && !hasState(err, "08", "25", "40", "53", "55", "57", "58"):
-			return refusedError{explain(err)}
 		case err != nil:
-			return explain(err)
+			return db.abandon(ctx, err)
 		case text != to.text:
 			_, err := db.define(text)
 			return cmp.Or(err, db.rollback(ctx), errStartOver)
@@ -68,21 +53,33 @@ func (db *database) commit(ctx context.Context, to *definition, b *batch, record
 	})
 }
 
-// begin opens a transaction and runs a statement, unless that is empty. It returns the definition of the destination. The
-// statement may have waited for an ALTER TABLE, so only now is that certain.
-func (db *database) begin(ctx context.Context, write statement) (definition string, _ error) {
+// beginSQL returns the statements that open a transaction.
+func (db *database) beginSQL() string {
+	sql := fmt.Sprintf(beginTemplate, db.cfg.Lease.Milliseconds())
+	if db.cfg.SearchPath != "" {
+		sql += "; SELECT set_config('search_path', " + literal(db.cfg.SearchPath) + ", true)"
+	}
+	return sql
+}
+
+// begin opens a transaction and runs the statements, of which the first has the records. It returns the definition of the
+// destination. A statement may have waited for an ALTER TABLE, so only now is that certain.
+func (db *database) begin(ctx context.Context, write []statement) (definition string, _ error) {
 	conn := db.conn.PgConn()
-	if err := conn.Exec(ctx, fmt.Sprintf(beginSQL, db.cfg.Lease.Milliseconds())).Close(); err != nil {
+	if err := conn.Exec(ctx, db.beginSQL()).Close(); err != nil {
 		return "", err
 	}
 	var work pgconn.Batch
-	if write.sql != "" {
+	if len(write) > 0 {
 		// The idle timeout lasts only until PostgreSQL has the first message of a request. So that must be the large one, with
 		// the rows. Otherwise a sink that freezes while it sends them keeps the lock that parsing has taken.
-		if _, err := conn.Prepare(ctx, "", write.sql, nil); err != nil {
+		if _, err := conn.Prepare(ctx, "", write[0].sql, nil); err != nil {
 			return "", err
 		}
-		work.ExecPrepared("", write.params, binaryParams, nil)
+		work.ExecPrepared("", write[0].params, binaryParams, nil)
+		for _, s := range write[1:] {
+			work.ExecParams(s.sql, nil, nil, nil, nil)
+		}
 		work.ExecParams("SET CONSTRAINTS ALL IMMEDIATE", nil, nil, nil, nil) // so that no trigger runs while the offsets are locked
 	}
 	sql, name := db.definitionQuery()
@@ -92,6 +89,15 @@ func (db *database) begin(ctx context.Context, write statement) (definition stri
 		return "", err
 	}
 	return string(results[len(results)-1].Rows[0][0]), nil
+}
+
+// abandon ends a transaction that has failed with err. It returns a refusedError if the connection is still of use.
+func (db *database) abandon(ctx context.Context, err error) error {
+	err = asRefusal(err)
+	if errors.As(err, new(refusedError)) {
+		return cmp.Or(db.rollback(ctx), err)
+	}
+	return err
 }
 
 // acknowledge finishes records and commits. That is one message, so a sink that freezes cannot leave the offsets locked.
@@ -111,17 +117,25 @@ func (db *database) acknowledge(ctx context.Context, lease string, records []*re
 	return explain(err)
 }
 
-// query returns the rows of a statement that changes nothing.
-func (db *database) query(ctx context.Context, s statement) (rows [][][]byte, err error) {
+// read runs statements in a transaction that it rolls back. With a refusedError, it returns the results of those that succeeded.
+func (db *database) read(ctx context.Context, statements ...statement) (results []*pgconn.Result, err error) {
+	var work pgconn.Batch
+	for _, s := range statements {
+		work.ExecParams(s.sql, s.params, nil, binaryParams, nil)
+	}
 	err = db.use(ctx, func(ctx context.Context) error {
-		result := db.conn.PgConn().ExecParams(ctx, s.sql, s.params, nil, binaryParams, nil).Read()
-		rows = result.Rows
-		if blamesRecord(result.Err) {
-			return badRecordError{result.Err}
+		conn := db.conn.PgConn()
+		if err := conn.Exec(ctx, db.beginSQL()).Close(); err != nil {
+			return explain(err)
 		}
-		return explain(result.Err)
+		results, err = conn.ExecBatch(ctx, &work).ReadAll()
+		results = slices.DeleteFunc(results, func(r *pgconn.Result) bool { return r.Err != nil || !r.CommandTag.Select() })
+		if err != nil {
+			return db.abandon(ctx, err)
+		}
+		return db.rollback(ctx)
 	})
-	return rows, err
+	return results, err
 }
 
 func (db *database) rollback(ctx context.Context) error {

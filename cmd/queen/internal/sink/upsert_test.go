@@ -3,15 +3,27 @@
 package sink_test
 
 import (
+	"encoding/binary"
 	"fmt"
+	"io"
+	"log"
 	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"slices"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"queenmq/cmd/queen/internal/sink"
+	"queenmq/compat/testkit/poll"
 	"queenmq/queen/api"
+	"queenmq/queen/client"
 )
 
 func TestUpsert(t *testing.T) {
@@ -19,7 +31,9 @@ func TestUpsert(t *testing.T) {
 	newSite(t).run(t, map[string]func(*scene){
 		"keys": (*scene).keys, "compound keys": (*scene).compoundKeys, "missing fields": (*scene).missingFields, "the last record wins": (*scene).lastRecordWins,
 		"a key that returns": (*scene).returningKey, "equal keys": (*scene).equalKeys, "binary keys": (*scene).binaryKeys, "replays": (*scene).replays, "a replay that the log has lost": (*scene).lostReplay, "a replay before a long log": (*scene).distantReplay,
-		"a replay before a skipped record": (*scene).replayBeforeSkipped,
+		"a replay before a skipped record": (*scene).replayBeforeSkipped, "a replay before a trimmed record": (*scene).replayBeforeTrimmed,
+		"replays in one pass": (*scene).replaysInOnePass, "integer keys": (*scene).integerKeys, "fields of a schema": (*scene).schemaFields,
+		"a cascade within a batch": (*scene).cascade, "a tombstone without the flag": (*scene).plainTombstone,
 	})
 }
 
@@ -63,7 +77,7 @@ func (c *scene) equalKeys() {
 			r.Timestamp = time.UnixMilli(1700000000000)
 		}
 		c.produce(records...)
-		c.drain(upsert)
+		c.drainAnyway(upsert)
 	}
 	c.sql("ALTER TABLE t DROP CONSTRAINT small")
 	c.replay()
@@ -96,7 +110,60 @@ func (c *scene) missingFields() {
 	c.admin("UPDATE APP.t SET notes = 'mine'")
 	c.produce(values(`x=>{}`, `y=>{"a":2}`, `z=>{"n":50}`)...)
 	c.drain(upsert)
-	c.wantRows("TABLE t ORDER BY _key", "x|1|7||mine", "y|2|2||mine", "z|50|7||")
+	c.wantRows("TABLE t ORDER BY _key", "x|1|1|1|mine", "y|2|2|1|mine", "z|50|7||")
+	c.produce(values(`x=>{}`, `y=>{"a":3}`)...)
+	c.drain(upsert, func(cfg *sink.Config) { cfg.ReplaceRows = true })
+	c.wantRows("TABLE t ORDER BY _key", "x|1|7||mine", "y|2|3||mine", "z|50|7||")
+}
+
+func (c *scene) schemaFields() {
+	c.sql("CREATE TABLE t (id integer PRIMARY KEY, count integer, name text, seen_at timestamptz NOT NULL DEFAULT 'epoch', notes text)")
+	c.sql("INSERT INTO t SELECT generate_series(1, 2), 5, 'old', now(), 'mine'")
+	proto := c.register("p", "PROTOBUF", `syntax = "proto3"; import "google/protobuf/timestamp.proto";
+		message R { int32 id = 1; int32 count = 2; optional string name = 3; google.protobuf.Timestamp seenAt = 4; optional string other = 5; }`)
+	jsonSchema := c.register("j", "JSON", `{"$ref":"#/definitions/R","definitions":{"R":{"properties":{"id":{},"name":{}}}}}`)
+	c.produce(&kgo.Record{Value: append(proto, 0, 0x08, 1)}, &kgo.Record{Value: append(jsonSchema, `{"id":2}`...)})
+	c.drain(upsert)
+	c.wantRows("SELECT id, count, name, seen_at = 'epoch', notes FROM t ORDER BY id", "1|0||t|mine", "2|5||f|mine")
+}
+
+func (c *scene) cascade() {
+	c.sql("CREATE TABLE t (id integer PRIMARY KEY, parent integer REFERENCES t ON DELETE CASCADE); INSERT INTO t VALUES (1, NULL), (2, 1)")
+	c.produce(values(`2=>`, `1=>`, `1=>{"parent":null}`, `2=>{"parent":1}`, `3=>{"parent":1}`)...)
+	c.drain(upsert)
+	c.wantRows("TABLE t ORDER BY id", "1|", "2|1", "3|1")
+}
+
+func (c *scene) plainTombstone() {
+	c.sql("CREATE TABLE t (id integer PRIMARY KEY)")
+	c.produce(values(`1=>{"id":1}`, `1=>`, `2=>`)...)
+	c.drain()
+	c.wantRows("TABLE t", "1")
+	c.wantDeadLetters("1:use --upsert")
+}
+
+func (c *scene) integerKeys() {
+	c.sql(`CREATE TABLE t (id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, v integer)`)
+	long := func(n int64) string { return string(binary.BigEndian.AppendUint64(nil, uint64(n))) }
+	c.produce(values("1234=>{}", "123\n=>{}", "\x00\x00\x00\x07=>{}", "\xff\xfe=>{}", long(1<<40)+"=>{}", `{"id":5}`, long(5)+"=>", "abcd=>{}")...)
+	c.drain(upsert)
+	c.wantRows("SELECT id FROM t ORDER BY id", "-2", "7", "123", "1234", "1099511627776")
+	c.wantDeadLetters(`7:column "id"`)
+
+	// With the schema of another topic, these bytes are the key 8192.
+	ambiguous := append(c.register("other", "AVRO", `"long"`), 0x80, 0x80, 0x01)
+	c.sql(fmt.Sprintf("DELETE FROM t; INSERT INTO t OVERRIDING SYSTEM VALUE VALUES (8192), (%d), (%d)", binary.BigEndian.Uint64(ambiguous), 0x31323334))
+	c.produce(&kgo.Record{Key: ambiguous}, &kgo.Record{Key: []byte("1234")})
+	stop := c.start(upsert)
+	c.awaitLog("could be an integer of 8 bytes")
+	c.withoutLease(stop)
+	c.drain(upsert, func(cfg *sink.Config) { cfg.IntegerKeys = true })
+	c.wantRows("SELECT id FROM t", "8192")
+
+	c.register("key", "AVRO", `"long"`)
+	c.produce(&kgo.Record{Key: ambiguous})
+	c.drain(upsert)
+	c.wantRows("TABLE t")
 }
 
 // The table is the same for any division into batches, also with another unique column and with bad records.
@@ -137,7 +204,7 @@ func (c *scene) replays() {
 		{`{"id":2,"v":2}`, `3=>`, `{"id":4,"v":204}`},
 	} {
 		c.produce(values(lines...)...)
-		c.drain(upsert)
+		c.drainAnyway(upsert)
 	}
 	c.wantDeadLetters("2:small", "3:small", "4:small", "5:small", "8:small")
 	c.sql("ALTER TABLE t DROP CONSTRAINT small")
@@ -151,7 +218,7 @@ func (c *scene) lostReplay() {
 	c.sql("CREATE TABLE t (id integer PRIMARY KEY, v integer CONSTRAINT small CHECK (v < 100))")
 	for _, lines := range [][]string{{`{"id":1,"v":101}`, `{"id":2,"v":102}`}, {`1=>`}} {
 		c.produce(values(lines...)...)
-		c.drain(upsert)
+		c.drainAnyway(upsert)
 	}
 	_, err := c.api.Purge(c.Context(), c.name, api.PurgeRequest{})
 	c.must(err)
@@ -161,13 +228,13 @@ func (c *scene) lostReplay() {
 	c.replay()
 	c.drain(upsert)
 	c.wantRows("TABLE t", "2|2")
-	c.wantDeadLetters("0:no longer has this record")
+	c.wantDeadLetters("0:no longer has all later records")
 }
 
 func (c *scene) replayBeforeSkipped() {
 	c.sql("CREATE TABLE t (id integer PRIMARY KEY, v integer CONSTRAINT small CHECK (v < 100))")
 	c.produce(values(`{"id":1,"v":101}`)...)
-	c.drain(upsert)
+	c.drainAnyway(upsert)
 	c.produce(values("2=>\x00\x00\x00\x00\x09{}")...)
 	_, err := c.api.Seek(c.Context(), c.group(), c.name, api.SeekRequest{ToEnd: true})
 	c.must(err)
@@ -181,7 +248,7 @@ func (c *scene) replayBeforeSkipped() {
 func (c *scene) distantReplay() {
 	c.sql("CREATE TABLE t (id integer PRIMARY KEY, v integer CONSTRAINT small CHECK (v < 100), padding text)")
 	c.produce(values(`{"id":1,"v":101}`, `{"id":2,"v":102}`)...)
-	c.drain(upsert)
+	c.drainAnyway(upsert)
 	c.must(c.producer(kgo.ProducerBatchCompression(kgo.NoCompression())).ProduceSync(c.Context(),
 		values(slices.Repeat([]string{fmt.Sprintf(`{"id":3,"padding":"%100000d"}`, 0)}, 60)...)...).FirstErr())
 	producer := c.producer(kgo.TransactionalID(c.name))
@@ -195,4 +262,66 @@ func (c *scene) distantReplay() {
 	c.replay()
 	c.drain(upsert)
 	c.wantRows("SELECT id, v FROM t ORDER BY id", "1|1", "2|102", "3|")
+}
+
+// A job queue deletes finished records behind an unfinished one. The log then has the replay, but not the record after it.
+func (c *scene) replayBeforeTrimmed() {
+	c.sql("CREATE TABLE t (id integer PRIMARY KEY, v integer CONSTRAINT small CHECK (v < 100))")
+	queue := c.name + "jobs"
+	_, err := c.api.Configure(c.Context(), api.ConfigureRequest{Queue: queue, Options: []byte(`{"deleteCompleted":true,"order":"none"}`)})
+	c.must(err)
+	for _, payload := range []string{`{"id":1,"v":101}`, `{"id":1,"v":1}`, `{"id":2,"v":2}`} {
+		c.push(queue, "", payload)
+	}
+	jobs := func(cfg *sink.Config) { cfg.Topic, cfg.Upsert = queue, true }
+	c.drain(jobs)
+	popped, err := c.api.Pop(c.Context(), queue, "", url.Values{"batch": {"3"}, "leaseSeconds": {"3600"}, "wait": {"true"}})
+	c.must(err)
+	later := popped.Messages[1]
+	_, err = c.api.Ack(c.Context(), api.Ack{TransactionID: later.TransactionID, PartitionID: later.PartitionID, LeaseID: later.LeaseID, Status: "completed"})
+	c.must(err)
+	poll.Until(c, "the later record is trimmed", func() bool {
+		return c.admin("SELECT count(*) FROM queen.log_trims WHERE partition_id = "+fmt.Sprint(later.PartitionID)) != "0"
+	})
+	c.sql("ALTER TABLE t DROP CONSTRAINT small")
+	_, _, err = c.api.ReplayAllDeadLetters(c.Context(), api.ReplayRequest{Queue: queue}, nil)
+	c.must(err)
+	c.drainAnyway(jobs)
+	c.wantRows("TABLE t ORDER BY id", "1|1", "2|2")
+	c.awaitLog("no longer has all later records")
+}
+
+// Each replay is in a batch of its own, and all of them together read the log once.
+func (c *scene) replaysInOnePass() {
+	c.sql("CREATE TABLE t (id integer PRIMARY KEY, v integer CONSTRAINT small CHECK (v < 100), padding text)")
+	for id := range 5 {
+		c.produce(values(fmt.Sprintf(`{"id":%d,"v":101}`, id), fmt.Sprintf(`{"id":9,"padding":"%100000d"}`, 0))...)
+	}
+	c.drain(upsert)
+	c.sql("ALTER TABLE t DROP CONSTRAINT small")
+
+	var fetched atomic.Int64
+	target, err := url.Parse(c.broker.HTTPURL())
+	c.must(err)
+	counting := httputil.NewSingleHostReverseProxy(target)
+	counting.ErrorLog, counting.ModifyResponse = log.New(io.Discard, "", 0), func(r *http.Response) error {
+		if strings.HasSuffix(r.Request.URL.Path, "/fetch") {
+			fetched.Add(r.ContentLength)
+		}
+		return nil
+	}
+	server := httptest.NewServer(counting)
+	c.Cleanup(server.Close)
+	brokers, err := client.NewBrokers(client.Config{URL: server.URL}, nil)
+	c.must(err)
+	c.Cleanup(brokers.Close)
+	c.start(upsert, func(cfg *sink.Config) { cfg.Brokers = brokers })
+	for n := range 5 {
+		_, err := c.api.ReplayDeadLetters(c.Context(), api.ReplayRequest{Queue: c.name, Limit: new(1)})
+		c.must(err)
+		c.awaitRows("SELECT count(*) FROM t WHERE v = 101", fmt.Sprint(n+1))
+	}
+	if inBase64 := int64(500_000 * 4 / 3); fetched.Load() < inBase64 || fetched.Load() > inBase64*11/10 {
+		c.Errorf("the sink has fetched %d bytes of a log with %d", fetched.Load(), inBase64)
+	}
 }
