@@ -214,7 +214,7 @@ func (s *Segment) message(offset int64, entry BatchEntry, r *record.Record) quee
 		Timestamp: time.UnixMilli(own.Timestamp), CreatedAt: s.createdAt(offset),
 	}
 	if id == nil {
-		m.TransactionID = []byte(m.ID.String())
+		m.TransactionID, _ = m.ID.MarshalText() // it cannot fail
 	}
 	return m
 }

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -16,6 +18,9 @@ import (
 // rowBytesMax limits the rows of one batch. A few bytes of Avro can stand for megabytes, so the size of a pop does not.
 const rowBytesMax = 8 << 20
 
+// recordsPerCPU is the number of records in a batch that are worth converting on another CPU.
+const recordsPerCPU = 1000
+
 // badRecordsMax is the number of bad records in a row after which they get a commit of their own.
 const badRecordsMax = 100
 
@@ -25,13 +30,14 @@ const refusalsMax = 3
 // destination is a table or a function, as it was defined when the sink last looked. It is immutable.
 type destination interface {
 	// convert sets a record's cells. A badRecordError makes it a dead letter. With any other error, its partition waits.
-	convert(ctx context.Context, r *record, s *scratch) error
+	convert(ctx context.Context, r *record, c *converter) error
 	// fit returns how many of the first records one transaction can write. That is at least one, if there are any.
 	fit(records []*record) int
 	// prepare completes the cells for which it needs PostgreSQL. It can fail with a refusedError.
 	prepare(ctx context.Context, db *database, records []*record) error
-	// statements returns the statements that write the records. Only the first has parameters.
-	statements(records []*record) []statement
+	// statements returns the statements that write the records. Unless afterRefusal is set, they may be faster ones that can
+	// fail without a cause in any record.
+	statements(records []*record, afterRefusal bool) []statement
 	// blame returns the cause of a refusal; see inquiry.
 	blame(ctx context.Context, q *inquiry) error
 }
@@ -49,6 +55,7 @@ type batch struct {
 
 	conn      *pgx.Conn           // of its transactions; nil before the first
 	blocked   map[int64]*blockage // by partition id
+	refused   bool                // PostgreSQL has refused one of them
 	finished  int                 // the records that were written or dead-lettered
 	writeTime time.Duration       // of the statements, without their commits
 }
@@ -111,8 +118,8 @@ func (l *lane) commitAll(ctx context.Context, to *definition, b *batch, records 
 			continue
 		case !refused || from == end:
 			return err
-		case end-from > 1:
-			window = (end - from) / 2
+		case end-from > 1 || !b.refused:
+			window, b.refused = max((end-from)/2, 1), true
 			continue
 		}
 
@@ -143,23 +150,48 @@ func (l *lane) withSkipAdvice(cause error, r *record) string {
 	return fmt.Sprintf("%s. To skip the record, run: %s", strings.TrimSuffix(text, "."), queentype.Command("job cancel", []string{l.Topic, string(r.TransactionID)}, flags))
 }
 
-// convert returns the records that can be finished now, and notes those at which a partition waits.
+// convert returns the records that can be finished now, and notes those at which a partition waits. It uses several CPUs,
+// because with one partition nothing else can run meanwhile.
 func (l *lane) convert(to *definition, b *batch) []*record {
+	parts := min(1+len(b.records)/recordsPerCPU, len(l.scratch.converters), runtime.GOMAXPROCS(0))
+	var converting sync.WaitGroup
+	for part := range parts {
+		records := b.records[part*len(b.records)/parts : (part+1)*len(b.records)/parts]
+		converting.Go(func() { l.convertPart(to, records, &l.scratch.converters[part], rowBytesMax/parts) })
+	}
+	converting.Wait()
+
 	records := make([]*record, 0, len(b.records))
-	for i, bytes := 0, 0; i < len(b.records) && bytes < rowBytesMax; i++ {
+	for i := range b.records {
 		r := &b.records[i]
-		if len(b.blocked) > 0 && b.blocked[r.PartitionID] != nil {
-			continue
+		_, bad := errors.AsType[badRecordError](r.failure)
+		switch {
+		case len(b.blocked) > 0 && b.blocked[r.PartitionID] != nil:
+		case !r.converted:
+			return records
+		case r.failure != nil && !bad:
+			b.blocked[r.PartitionID] = &blockage{r, r.failure}
+		default:
+			records = append(records, r)
 		}
-		err := to.convert(l.writes, r, &l.scratch)
-		if _, bad := errors.AsType[badRecordError](err); err != nil && !bad {
-			b.blocked[r.PartitionID] = &blockage{r, err}
-			continue
-		}
-		r.failure, records = err, append(records, r)
-		bytes += r.size() + to.rowBytes
 	}
 	return records
+}
+
+// convertPart converts records until their rows have about bytesMax. It passes over those behind one that must wait.
+func (l *lane) convertPart(to *definition, records []record, c *converter, bytesMax int) {
+	var waiting int64 // a partition's id
+	for i, bytes := 0, 0; i < len(records) && bytes < bytesMax; i++ {
+		r := &records[i]
+		if r.PartitionID == waiting {
+			continue
+		}
+		r.failure, r.converted = to.convert(l.writes, r, c), true
+		if _, bad := errors.AsType[badRecordError](r.failure); r.failure != nil && !bad {
+			waiting = r.PartitionID
+		}
+		bytes += r.size() + to.rowBytes
+	}
 }
 
 // count notes the records of a transaction that has committed.

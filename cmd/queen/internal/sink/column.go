@@ -67,12 +67,10 @@ func (c *column) isUpdated() bool { return !c.Key && !c.Generated && c.Identity 
 // isReset reports whether an update may return the column to its default, though the record has no value for it.
 func (c *column) isReset() bool { return c.isUpdated() && c.Updatable && !c.isNumbered() }
 
-// accepts reports whether the column is sure to accept a text that converts to its Type.
+// accepts reports whether a column that is no domain is sure to accept a text that converts to its Type.
 func (c *column) accepts(text []byte) bool {
 	const lengthWord = 4 // of a modifier
 	switch {
-	case c.Domain:
-		return false
 	case text == nil:
 		return !c.NotNull
 	case c.Modifier < 0 || c.Type == c.Declared:

@@ -55,7 +55,7 @@ type definition struct {
 	rowBytes int
 }
 
-// database is the sink's one connection, which the lanes use in turn. It keeps no state in its session, so it works through a pooler.
+// database is the sink's one connection, which the lanes use in turn. It relies on no state of its session, so it works through a pooler.
 type database struct {
 	cfg     *Config
 	turn    chan struct{} // capacity 1; guards conn, timeout and cfg.Database

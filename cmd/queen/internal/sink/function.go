@@ -24,7 +24,7 @@ func newFunction(cfg *Config, d *description) (destination, error) {
 }
 
 // convert makes one cell, with the record's element of the function's argument.
-func (f *function) convert(ctx context.Context, r *record, _ *scratch) error {
+func (f *function) convert(ctx context.Context, r *record, _ *converter) error {
 	value, err := r.value(ctx, f.cfg.Registry)
 	switch {
 	case err != nil:
@@ -56,7 +56,7 @@ func (f *function) convert(ctx context.Context, r *record, _ *scratch) error {
 	return nil
 }
 
-func (f *function) statements(records []*record) []statement {
+func (f *function) statements(records []*record, _ bool) []statement {
 	size := 2
 	for _, r := range records {
 		size += len(r.cells[0].text) + 1

@@ -141,7 +141,7 @@ func (l *lane) readPage(ctx context.Context, h *history, replay *record, dead ma
 			break
 		}
 		r := fetched.record(replay.Partition)
-		err := h.table.convert(ctx, r, &l.scratch)
+		err := h.table.convert(ctx, r, &l.scratch.converters[0])
 		if _, waits := errors.AsType[registryError](err); waits && !errors.Is(err, schemaregistry.ErrNotInRegistry) { // the group has skipped such a record
 			return err
 		}

@@ -60,6 +60,9 @@ func (w *row) requireOwnSchema(ctx context.Context, id int) error {
 			return registryError{err}
 		}
 		owner = schemaOwner{found, time.Now()}
+		if w.ownSchemas == nil {
+			w.ownSchemas = map[int]schemaOwner{}
+		}
 		w.ownSchemas[id] = owner
 	}
 	if owner.topic {

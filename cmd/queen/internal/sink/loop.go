@@ -86,11 +86,14 @@ func (t *table) loop(records []*record) []statement {
 
 	body := "DECLARE records refcursor := 'queen_sink_records'; r record; BEGIN LOOP\nFETCH records INTO r; EXIT WHEN NOT FOUND;\nCASE r.shape\n" + branches + "END CASE; END LOOP; END"
 	statements := []statement{{"DECLARE queen_sink_records NO SCROLL CURSOR FOR " + source.query(), source.params}}
-	if len(records) > 1 { // a later record must not make up for what an earlier one would have failed for
-		statements = append(statements, statement{sql: "SET CONSTRAINTS ALL IMMEDIATE"})
+	if len(records) > 1 {
+		statements = append(statements, checkAtOnce)
 	}
 	return append(statements, statement{sql: "DO " + literal(body)})
 }
+
+// checkAtOnce runs deferred checks. Before several records, it keeps a later one from making up for what an earlier one would fail for.
+var checkAtOnce = statement{sql: "SET CONSTRAINTS ALL IMMEDIATE"}
 
 // applyOne returns the statements for the record r, which is any of the group.
 func (g *group) applyOne() string {

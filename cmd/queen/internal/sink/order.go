@@ -88,14 +88,20 @@ type placement struct {
 
 const placementsMax = 1 << 18
 
-var placementSeed = maphash.MakeSeed()
+var keySeed = maphash.MakeSeed()
+
+// hashKey returns a hash of the text of a record's primary key.
+func (t *table) hashKey(r *record) (hash uint64) {
+	for _, i := range t.keys {
+		hash = 31*hash + maphash.Bytes(keySeed, r.cells[r.find(i)].text)
+	}
+	return hash
+}
 
 // check fails if a record of another partition has changed the row of r, and was not stored before r. batch has the records
 // that will be written before r, and check adds r to it.
 func (p *placements) check(t *table, r *record, batch map[uint64]placement) error {
-	for _, i := range t.keys {
-		r.rowHash = 31*r.rowHash + maphash.Bytes(placementSeed, r.cells[r.find(i)].text)
-	}
+	r.rowHash = t.hashKey(r)
 	last, found := batch[r.rowHash]
 	if !found {
 		p.mu.Lock()

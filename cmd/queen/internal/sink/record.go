@@ -20,12 +20,13 @@ import (
 type record struct {
 	queentype.StoredMessage
 
-	action  action
-	cells   []cell
-	resets  []int  // the columns that an update returns to their defaults
-	decoded int    // the bytes of JSON that the registry has made of it, which its cells may keep in memory
-	rowHash uint64 // of its primary key, once placements has checked it
-	failure error  // makes it a dead letter
+	converted bool
+	action    action
+	cells     []cell
+	resets    []int  // the columns that an update returns to their defaults
+	decoded   int    // the bytes of JSON that the registry has made of it, which its cells may keep in memory
+	rowHash   uint64 // of its primary key, once placements has checked it
+	failure   error  // makes it a dead letter
 }
 
 // action is what a record does to the table.

@@ -12,10 +12,9 @@ import (
 	"queenmq/queen/schemaregistry"
 )
 
-// scratch holds what a lane reuses from one record or batch to the next.
-type scratch struct {
-	response    bytes.Buffer
-	records     []record
+// converter holds what a goroutine reuses from the conversion of one record to the next.
+type converter struct {
+	row         row
 	valueOpener opener
 	keyOpener   opener
 	cells       []cell
@@ -28,7 +27,7 @@ type scratch struct {
 type row struct {
 	*table
 	*record
-	*scratch
+	*converter
 
 	content content // the object whose fields go to columns
 	isEvent bool    // it is from a change event of Debezium
@@ -40,13 +39,14 @@ type row struct {
 	bad, waits  error // the first of each kind
 }
 
-func (t *table) convert(ctx context.Context, r *record, s *scratch) error {
+func (t *table) convert(ctx context.Context, r *record, s *converter) error {
 	if cap(s.cells)-len(s.cells) < len(t.Columns) {
 		s.cells = make([]cell, 0, max(len(t.Columns), 4096))
 	}
 	start := len(s.cells)
 	s.given = append(s.given[:0], make([]bool, len(t.Columns))...)
-	w := row{table: t, record: r, scratch: s}
+	w := &s.row
+	*w = row{table: t, record: r, converter: s}
 	err := w.fill(ctx)
 	r.cells = s.cells[start:len(s.cells):len(s.cells)]
 	return cmp.Or(err, w.bad, w.waits)
@@ -175,7 +175,7 @@ func (w *row) lacks(column int) bool { return !w.given[column] }
 func (w *row) set(column int, text []byte) {
 	c := &w.Columns[column]
 	w.given[column] = true
-	w.scratch.cells = append(w.scratch.cells, cell{column, text, text != nil && c.Category == "D" && c.utcCast() != "" && mayHaveZone(text)})
+	w.converter.cells = append(w.converter.cells, cell{column, text, text != nil && c.Category == "D" && c.utcCast() != "" && mayHaveZone(text)})
 }
 
 func (w *row) setJSON(column int, value []byte, from source) {

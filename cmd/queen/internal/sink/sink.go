@@ -1,6 +1,7 @@
 package sink
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -107,7 +108,7 @@ func Run(ctx context.Context, cfg Config) error {
 	for i := range lanes {
 		running.Go(func() {
 			// An idle lane leaves the other to decide for itself, because that may be receiving a batch.
-			failures[i] = (&lane{sink: s, writes: writes, size: recordsFirst, scratch: scratch{ownSchemas: map[int]schemaOwner{}}}).run(ctx)
+			failures[i] = (&lane{sink: s, writes: writes, size: recordsFirst}).run(ctx)
 			if failures[i] != nil {
 				stop()
 			}
@@ -140,6 +141,13 @@ type lane struct {
 	size    int             // of the next batch
 	popped  bool            // a pop has succeeded
 	scratch scratch
+}
+
+// scratch holds what a lane reuses from one batch to the next.
+type scratch struct {
+	response   bytes.Buffer
+	records    []record
+	converters [4]converter
 }
 
 func (l *lane) run(ctx context.Context) error {

@@ -40,8 +40,11 @@ type description struct {
 	ChangeTriggers bool // for UPDATE or DELETE
 	ColumnTriggers bool // for UPDATE OF columns
 	Referenced     bool // by a foreign key
-	ReadsRows      bool // a rule, a foreign key, or a function in a default or a check may depend on the table's other rows
-	Constrained    bool // more than NOT NULL and the primary key can refuse a row
+	// LateEffects means that an update can have checks or effects at the end of its statement: by a trigger that is not BEFORE each
+	// row or not volatile, by a deferrable unique column, or by a foreign key to a column outside the primary key.
+	LateEffects bool
+	ReadsRows   bool // a rule, a foreign key, or a function in a default or a check may depend on the table's other rows
+	Constrained bool // more than NOT NULL and the primary key can refuse a row
 
 	text string // the JSON that it was read from
 }
@@ -184,13 +187,17 @@ func (t *table) hasKey(r *record) bool {
 	return len(t.keys) > 0 && !slices.ContainsFunc(t.keys, func(i int) bool { return !r.has(i) })
 }
 
-// statements returns one statement for all records if that gives the same rows as each record alone, and otherwise a loop.
-func (t *table) statements(records []*record) []statement {
-	switch g := t.groupOf(records); {
-	case g.insertsAtOnce():
+// statements returns statements for many records at once if they give the same rows as each record alone, and otherwise a loop.
+// Such a statement can fail where the loop would not, so it is not used for an upsert after a refusal.
+func (t *table) statements(records []*record, afterRefusal bool) []statement {
+	g := t.groupOf(records)
+	if g.insertsAtOnce() {
 		return []statement{g.insertAll()}
-	case g.upsertsAtOnce():
-		return []statement{g.upsertAll()}
+	}
+	if !afterRefusal {
+		if statements := g.upsertAtOnce(); statements != nil {
+			return statements
+		}
 	}
 	return t.loop(records)
 }

@@ -13,7 +13,7 @@ SELECT COALESCE((
         'deletable', NOT row_security_active(c.oid) OR (
             SELECT bool_or(p.polcmd IN ('d', '*')) AND bool_or(p.polcmd IN ('r', '*')) FROM pg_catalog.pg_policy p, unnest(p.polroles) r
              WHERE p.polrelid = c.oid AND p.polpermissive AND CASE r WHEN 0 THEN true ELSE pg_has_role(r, 'USAGE') END),
-        'insertTriggers', g.inserts, 'changeTriggers', g.changes, 'columnTriggers', g.columns, 'referenced', g.referenced,
+        'insertTriggers', g.inserts, 'changeTriggers', g.changes, 'columnTriggers', g.columns, 'referenced', g.referenced, 'lateEffects', g.late,
         'readsRows', c.relhasrules OR c.relkind = 'r' AND cardinality(tree.oids) > 1 OR n.self_reference OR EXISTS (
             SELECT FROM pg_catalog.pg_depend d
              WHERE d.classid = ANY (ARRAY['pg_catalog.pg_attrdef', 'pg_catalog.pg_constraint', 'pg_catalog.pg_type']::regclass[]::oid[])
@@ -33,10 +33,13 @@ SELECT COALESCE((
                SELECT x.* FROM tree, LATERAL (SELECT y.inhrelid FROM pg_catalog.pg_inherits y WHERE y.inhparent = tree.oid AND tree.has_children OFFSET 0) i,
                       LATERAL (SELECT y.oid, y.relhassubclass, y.relpersistence <> 'p' OR y.relkind = 'f' FROM pg_catalog.pg_class y WHERE y.oid = i.inhrelid LIMIT 1) x)
            SELECT array_agg(oid) AS oids, bool_or(unlogged) AS unlogged FROM tree) tree
-     CROSS JOIN LATERAL ( -- the bits of tgtype are 4 for INSERT, 8 for DELETE and 16 for UPDATE
+     CROSS JOIN LATERAL ( -- the bits of tgtype are 1 for each row, 2 for BEFORE, 4 for INSERT, 8 for DELETE and 16 for UPDATE
            SELECT bool_or(own AND x.tgtype & 4 > 0) AS inserts, bool_or(own AND x.tgtype & 24 > 0) AS changes,
-                  bool_or(own AND x.tgattr <> '') AS columns, bool_or(NOT own AND x.tgtype & 8 > 0) AS referenced
-             FROM (SELECT y.tgtype, y.tgattr::text, y.tgconstraint = 0 OR y.tgfoid >= 16384 OR NOT y.tgisinternal AS own
+                  bool_or(own AND x.tgattr <> '') AS columns, bool_or(NOT own AND x.tgtype & 8 > 0) AS referenced,
+                  bool_or(CASE WHEN x.tgtype & 16 = 0 THEN false
+                               WHEN own THEN x.tgtype & 3 <> 3 OR (SELECT f.provolatile <> 'v' FROM pg_catalog.pg_proc f WHERE f.oid = x.tgfoid)
+                               ELSE (SELECT i.indrelid = x.tgrelid AND NOT i.indisprimary FROM pg_catalog.pg_index i WHERE i.indexrelid = x.tgconstrindid) END) AS late
+             FROM (SELECT y.tgtype, y.tgattr::text, y.tgfoid, y.tgrelid, y.tgconstrindid, y.tgconstraint = 0 OR y.tgfoid >= 16384 OR NOT y.tgisinternal AS own
                      FROM pg_catalog.pg_trigger y WHERE y.tgrelid = ANY (tree.oids) AND y.tgenabled <> 'D') x) g
      CROSS JOIN LATERAL (
            SELECT array_agg(x.oid) FILTER (WHERE x.contype = 'c') AS oids, bool_or(x.contype NOT IN ('p', 'n')) AS others,

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"time"
 
@@ -28,7 +29,7 @@ func (db *database) commit(ctx context.Context, to *definition, b *batch, record
 	}
 	var write []statement
 	if len(rows) > 0 {
-		write = to.statements(rows)
+		write = to.statements(rows, b.refused)
 	}
 	return db.use(ctx, func(ctx context.Context) error {
 		if b.conn != nil && b.conn != db.conn { // a refusal of a former primary must not become a dead letter
@@ -62,33 +63,48 @@ func (db *database) beginSQL() string {
 	return sql
 }
 
-// begin opens a transaction and runs the statements, of which the first has the records. It returns the definition of the
-// destination. A statement may have waited for an ALTER TABLE, so only now is that certain.
+// begin opens a transaction and runs the statements. It returns the definition of the destination. A statement may have waited
+// for an ALTER TABLE, so only now is that certain.
+//
+// Planning the query for the definition takes longer than writing a small batch, so it is prepared. A pooler may give each
+// transaction another session, so each one looks for it.
 func (db *database) begin(ctx context.Context, write []statement) (definition string, _ error) {
 	conn := db.conn.PgConn()
-	if err := conn.Exec(ctx, db.beginSQL()).Close(); err != nil {
-		return "", err
-	}
-	var work pgconn.Batch
-	if len(write) > 0 {
-		// The idle timeout lasts only until PostgreSQL has the first message of a request. So that must be the large one, with
-		// the rows. Otherwise a sink that freezes while it sends them keeps the lock that parsing has taken.
-		if _, err := conn.Prepare(ctx, "", write[0].sql, nil); err != nil {
-			return "", err
-		}
-		work.ExecPrepared("", write[0].params, binaryParams, nil)
-		for _, s := range write[1:] {
-			work.ExecParams(s.sql, nil, nil, nil, nil)
-		}
-		work.ExecParams("SET CONSTRAINTS ALL IMMEDIATE", nil, nil, nil, nil) // so that no trigger runs while the offsets are locked
-	}
 	sql, name := db.definitionQuery()
-	work.ExecParams(sql, [][]byte{[]byte(name)}, nil, nil, nil)
-	results, err := conn.ExecBatch(ctx, &work).ReadAll()
+	prepared := fmt.Sprintf("queen_sink_%08x", crc32.ChecksumIEEE([]byte(sql)))
+	results, err := conn.Exec(ctx, db.beginSQL()+"; SELECT FROM pg_catalog.pg_prepared_statements WHERE name = "+literal(prepared)).ReadAll()
+	if err == nil && results[len(results)-1].CommandTag.RowsAffected() == 0 {
+		err = conn.Exec(ctx, "PREPARE "+prepared+"(text) AS "+sql).Close()
+	}
 	if err != nil {
 		return "", err
 	}
-	return string(results[len(results)-1].Rows[0][0]), nil
+	if len(write) > 0 {
+		write = append(write, checkAtOnce) // so that no trigger runs while the offsets are locked
+	}
+	// The idle timeout lasts only until PostgreSQL has the first message of a request. So each statement is a request, whose first
+	// message has all its bytes. Otherwise a sink that freezes while it sends them would keep its locks.
+	parsed := ""
+	for _, s := range write {
+		switch {
+		case s.params == nil:
+			parsed, err = "", conn.Exec(ctx, s.sql).Close()
+		case s.sql != parsed:
+			parsed = s.sql
+			_, err = conn.Prepare(ctx, "", s.sql, nil)
+		}
+		if err == nil && s.params != nil {
+			_, err = conn.ExecPrepared(ctx, "", s.params, binaryParams, nil).Close()
+		}
+		if err != nil {
+			return "", err
+		}
+	}
+	results, err = conn.Exec(ctx, "SET LOCAL plan_cache_mode = force_generic_plan; EXECUTE "+prepared+"("+literal(name)+")").ReadAll()
+	if err != nil {
+		return "", err
+	}
+	return string(results[1].Rows[0][0]), nil
 }
 
 // abandon ends a transaction that has failed with err. It returns a refusedError if the connection is still of use.
