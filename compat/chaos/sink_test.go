@@ -29,10 +29,16 @@ const (
 	sinkLease      = 3 * time.Second
 	sunkBadEvery   = 13 // the records whose number is a multiple violate a constraint
 
-	// The table has no unique index, which would hide a second row. The trigger lengthens each transaction, so that signals hit it.
-	sunkTable   = `CREATE TABLE public.sunk (position bigserial, number integer CHECK (number % 13 > 0), _partition integer)`
-	sunkPause   = `CREATE FUNCTION public.sunk_pause() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN PERFORM pg_sleep(0.1); RETURN NULL; END$$`
-	sunkTrigger = `CREATE TRIGGER pause AFTER INSERT ON public.sunk EXECUTE FUNCTION public.sunk_pause()`
+	// Each partition's records update one row. A trigger lists them in a table without a unique index, which would hide a second
+	// write. It also lengthens each transaction, so that signals hit it.
+	sunkTables = `CREATE TABLE public.sunk (_partition integer PRIMARY KEY, number integer CHECK (number % 13 > 0));
+		CREATE TABLE public.sunk_writes (position bigserial, number integer);
+		CREATE FUNCTION public.sunk_write() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN
+			INSERT INTO public.sunk_writes (number) VALUES (new.number);
+			IF current_setting('sunk.paused', true) IS DISTINCT FROM 'on' THEN PERFORM set_config('sunk.paused', 'on', true), pg_sleep(0.1); END IF;
+			RETURN NULL;
+		END$$;
+		CREATE TRIGGER write AFTER INSERT OR UPDATE ON public.sunk FOR EACH ROW EXECUTE FUNCTION public.sunk_write()`
 )
 
 // sinks runs two processes of queen sink in one group. They are killed, stopped and frozen beyond their leases.
@@ -44,7 +50,7 @@ type sinks struct {
 
 func startSinks(s *scenario) workload {
 	w := &sinks{scenario: s}
-	s.must(s.exec(sunkTable, sunkPause, sunkTrigger))
+	s.must(s.exec(sunkTables))
 	s.createTopic(sunkTopic, sunkPartitions, nil, fields{"dedupWindowSeconds": 86400})
 	s.write(400*time.Millisecond, w.push)
 	ctx, stop := context.WithCancel(s.ctx)
@@ -54,7 +60,7 @@ func startSinks(s *scenario) workload {
 		s.repeat(ctx, &running, 100*time.Millisecond, func(r *rand.Rand) error { return w.runSink(ctx, r) })
 	}
 	s.repeat(ctx, &running, time.Second, func(*rand.Rand) error {
-		if n, err := s.queryInt("SELECT count(*) FROM public.sunk"); err == nil { // a fault may hit the query
+		if n, err := s.queryInt("SELECT count(*) FROM public.sunk_writes"); err == nil { // a fault may hit the query
 			w.rows.Store(int64(n))
 		}
 		return nil
@@ -87,7 +93,8 @@ func (w *sinks) runSink(ctx context.Context, r *rand.Rand) error {
 	if err != nil {
 		return nil // PostgreSQL is down, so its address is not known
 	}
-	args := []string{"sink", sunkTopic, "--table", "public.sunk", "--database-url", cmp.Or(w.hostsURL, conn.Config().ConnString()), "--lease", sinkLease.String()}
+	args := []string{"sink", sunkTopic, "--table", "public.sunk", "--upsert",
+		"--database-url", cmp.Or(w.hostsURL, conn.Config().ConnString()), "--lease", sinkLease.String()}
 	_ = conn.Close(ctx)
 	brokers := w.site.Cluster().HTTP
 	for i, at := range r.Perm(len(brokers)) {
@@ -123,7 +130,7 @@ func (w *sinks) runSink(ctx context.Context, r *rand.Rand) error {
 	return nil
 }
 
-// compare requires one row for each good record, in the order of its partition, and one dead letter for each bad one.
+// compare requires one write for each good record, in the order of its partition, and one dead letter for each bad one.
 func (w *sinks) compare() error {
 	conn, err := w.site.connect(w.ctx)
 	if err != nil {
@@ -133,7 +140,7 @@ func (w *sinks) compare() error {
 	if _, err := conn.Exec(w.ctx, `BEGIN; LOCK public.sunk`); err != nil { // it waits for the transactions of killed sinks
 		return err
 	}
-	rows, _ := conn.Query(w.ctx, `SELECT number FROM public.sunk ORDER BY position`)
+	rows, _ := conn.Query(w.ctx, `SELECT number FROM public.sunk_writes ORDER BY position`)
 	numbers, err := pgx.CollectRows(rows, pgx.RowTo[int])
 	if err != nil {
 		return err

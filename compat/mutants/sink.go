@@ -12,4 +12,11 @@ func init() {
 	add("a lost lease commits", "./queen/internal/deliverymodel", "TestCompletionsFollowTheModel", apply, refused, "RAISE DEBUG USING")
 	add("a seek keeps dead letters", "./cmd/queen/internal/sink", "TestSinkWritesOnce", apply, "AND x.replay IS NULL", "AND false")
 	add("the prefix is ignored", "./store", "TestGrantComplete", apply, "WHERE d.queue_id IS NOT NULL", "WHERE false")
+
+	const pkg, dir, model = "./cmd/queen/internal/sink", "cmd/queen/internal/sink/", "TestTheTableIsWhatItsRecordsGiveOneAtATime"
+	add("rows that affect each other share a statement", pkg, model, dir+"insert.go", "return !t.InsertTriggers && !t.ReadsRows && !t.RowSecurity", "return true")
+	add("only a key's last record is checked", pkg, model, dir+"insert.go", "g.ChangeTriggers || g.Constrained || !g.ExactKeys ||", "")
+	add("a replay overwrites later records", pkg, "TestReplaysGiveTheTableOfAllRecordsInOrder", dir+"replay.go", "c.deletes || c.states[column] != omitted", "c.deletes")
+	add("a replay ignores trimming", pkg, "TestUpsert", dir+"replay.go", "r.Offset+1 >= after.TrimmedTo", "after.TrimmedTo >= 0")
+	add("newer records pass those from before more partitions", pkg, "TestAnOldRecordDoesNotWin", "sink_order.sql", "l.oldest_at < q.grown_at", "false")
 }
