@@ -71,6 +71,7 @@ func (c *Config) Warnings(schema string) []string {
 func (c *Config) SearchPath() (path string) {
 	for _, p := range c.schemas {
 		switch name, isParameter := strings.CutPrefix(p.name, "parameter "); {
+		case p.value == "public": // Prisma's URLs have that by default, and the role's path may need more
 		case strings.EqualFold(name, "schema"): // Prisma's is one name, as it is spelled
 			path = pgx.Identifier{p.value}.Sanitize()
 		case isParameter:

@@ -95,7 +95,7 @@ func TestFormsOfOtherDrivers(t *testing.T) {
 }
 
 func TestSchemaParametersGiveASearchPath(t *testing.T) {
-	for query, want := range map[string]string{"?search_path=a,b": "a,b", "?schema=myApp": `"myApp"`, "?currentSchema=app": "app", "": ""} {
+	for query, want := range map[string]string{"?search_path=a,b": "a,b", "?schema=myApp": `"myApp"`, "?currentSchema=app": "app", "?schema=public": "", "": ""} {
 		c, err := pgurl.Parse(base + query)
 		if err != nil {
 			t.Fatal(err)

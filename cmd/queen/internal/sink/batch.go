@@ -63,7 +63,7 @@ type batch struct {
 // blockage is a record at which its partition waits.
 type blockage struct {
 	*record
-	cause error // nil if it only waits for other partitions
+	cause error
 }
 
 // block makes a partition wait at a record, and removes that record and the partition's later ones from a list.
@@ -89,9 +89,7 @@ func (l *lane) write(ctx context.Context, to *definition, b *batch) (err error) 
 		return err
 	}
 	for _, at := range b.blocked {
-		if at.cause != nil {
-			l.report.blocked(at.record, l.withSkipAdvice(at.cause, at.record))
-		}
+		l.report.blocked(at.record, l.withSkipAdvice(at.cause, at.record))
 	}
 	return nil
 }
@@ -113,8 +111,9 @@ func (l *lane) commitAll(ctx context.Context, to *definition, b *batch, records 
 		case err == nil:
 			b.finished += end - done
 			l.count(records[done:end])
-			l.placements.note(records[done:end])
 			done, from, window = end, end, 2*(end-from)+1
+			continue
+		case errors.Is(err, errTryAgain):
 			continue
 		case !refused || from == end:
 			return err
@@ -140,10 +139,10 @@ func (l *lane) commitAll(ctx context.Context, to *definition, b *batch, records 
 	return nil
 }
 
-// withSkipAdvice adds the command that makes the group skip a record, unless its id is binary.
+// withSkipAdvice adds the command that makes the group skip a record, unless its id is binary or the wait ends by itself.
 func (l *lane) withSkipAdvice(cause error, r *record) string {
 	text := storable(cause)
-	if !isText(r.TransactionID) {
+	if !isText(r.TransactionID) || errors.Is(cause, errOlderRecords) {
 		return text
 	}
 	flags := []string{"--group=" + l.db.group(), "--partition=" + r.Partition, fmt.Sprint("--offset=", r.Offset)}
@@ -196,7 +195,7 @@ func (l *lane) convertPart(to *definition, records []record, c *converter, bytes
 
 // count notes the records of a transaction that has committed.
 func (l *lane) count(records []*record) {
-	var dead, skipped int
+	var written, dead, skipped int
 	var first *record
 	for i, r := range records {
 		if i == 0 || r.PartitionID != records[i-1].PartitionID {
@@ -209,9 +208,11 @@ func (l *lane) count(records []*record) {
 			dead++
 		case r.action == superseded:
 			skipped++
+		case r.action != expectNoRow:
+			written++
 		}
 	}
-	l.written.Add(int64(len(records) - dead))
+	l.written.Add(int64(written))
 	l.dead.Add(int64(dead))
 	if first != nil {
 		l.Log.Warn("records became dead letters", "records", dead, "firstPartition", first.Partition, "firstOffset", first.Offset, "firstError", first.reason())

@@ -1,6 +1,7 @@
 package sink
 
 import (
+	"bytes"
 	"context"
 	_ "embed"
 	"errors"
@@ -71,7 +72,8 @@ func (q *inquiry) rows(ctx context.Context, sql string, params ...string) [][][]
 }
 
 // surroundings returns a cause if the refusal is not about the record's data, as far as that is known without a table.
-func (q *inquiry) surroundings(ctx context.Context) error {
+// table is the OID of the only table that the statement can have written, or 0.
+func (q *inquiry) surroundings(ctx context.Context, table uint32) error {
 	switch e := q.refusal; {
 	case e.Code == "42501" && strings.HasPrefix(e.Routine, "aclcheck_error"): // row-level security has the same SQLSTATE
 		return fmt.Errorf("%w Grant role %q the privilege on that object", e, q.db.cfg.role())
@@ -80,7 +82,7 @@ func (q *inquiry) surroundings(ctx context.Context) error {
 	case !hasState(e, "21", "22", "23", "44", "54000", "54001", "P0"), e.Code == "2200H":
 		return e
 	case e.Code == "22003" && (e.Routine == "int84" || e.Routine == "int82"): // a bigint, as from nextval, for a smaller column
-		for _, row := range q.rows(ctx, exhaustedSQL) {
+		for _, row := range q.rows(ctx, exhaustedSQL, fmt.Sprint(table)) {
 			return fmt.Errorf("%w The sequence %s has run out of numbers that fit column %s. Make that column a bigint", e, row[0], row[1])
 		}
 	}
@@ -88,7 +90,7 @@ func (q *inquiry) surroundings(ctx context.Context) error {
 }
 
 func (*function) blame(ctx context.Context, q *inquiry) error {
-	if cause := q.surroundings(ctx); cause != nil {
+	if cause := q.surroundings(ctx, 0); cause != nil {
 		return cause
 	}
 	return badRecordError{q.refusal}
@@ -101,6 +103,9 @@ func (t *table) blame(ctx context.Context, q *inquiry) error {
 	case stateRowExists:
 		return errTombstone
 	case stateNoRow:
+		if q.record.action == amendRow {
+			return badRecord("the replay was not written: its row has later records, but does not exist. If they are dead letters, replay this one again after them")
+		}
 		return badRecord("Debezium has left out a large value as unchanged, and %s has no row with this key that could keep it. "+
 			"That happens if the source changes a primary key. Set REPLICA IDENTITY FULL on the source table, and update its row again", t.Name)
 	}
@@ -109,7 +114,11 @@ func (t *table) blame(ctx context.Context, q *inquiry) error {
 	} else if cause != nil {
 		return cause
 	}
-	if cause := q.surroundings(ctx); cause != nil {
+	written := t.OID
+	if t.InsertTriggers || t.ChangeTriggers {
+		written = 0
+	}
+	if cause := q.surroundings(ctx, written); cause != nil {
 		return cause
 	}
 	if cause := t.blameDefaults(ctx, q); cause != nil {
@@ -144,7 +153,7 @@ func (t *table) blameValues(ctx context.Context, q *inquiry) error {
 		return refusal
 	}
 	c, text := &t.Columns[q.record.cells[at].column], q.record.cells[at].text
-	if _, err := fromBase64(quote(text)); err == nil && c.Output == "numeric_out" && strings.HasSuffix(string(text), "=") {
+	if _, err := fromBase64(quote(text)); err == nil && c.Output == "numeric_out" && (q.record.isEvent || bytes.HasSuffix(text, []byte("="))) {
 		return badRecord("column %q: %w If that is a decimal from Debezium, its scale is only in the schema. Set schemas.enable=true or decimal.handling.mode=string", c.Name, refusal)
 	}
 	return badRecord("column %q: %w", c.Name, refusal)

@@ -2,6 +2,7 @@ package sink
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -236,6 +237,7 @@ func (c *column) appendArray(b, array []byte, elements source, depth int) (_ []b
 	if depth > dimensionsMax {
 		return nil, fmt.Errorf("it takes an array of at most %d dimensions", dimensionsMax)
 	}
+	limit := len(b) + decodedBytesMax(array)
 	b = append(b, '{')
 	for i, m := range split(array) {
 		if i > 0 {
@@ -247,8 +249,8 @@ func (c *column) appendArray(b, array []byte, elements source, depth int) (_ []b
 			m.value, err = c.element(m.value, elements)
 			b = appendElement(b, m.value)
 		}
-		if err != nil {
-			return nil, err
+		if err != nil || len(b) > limit {
+			return nil, cmp.Or(err, errGrowth)
 		}
 	}
 	return append(b, '}'), nil

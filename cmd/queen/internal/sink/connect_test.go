@@ -90,6 +90,7 @@ func TestConnectsFormats(t *testing.T) {
 		"the envelope": (*scene).envelope, "envelopes that the table keeps": (*scene).keptEnvelopes, "a truncate": (*scene).truncate,
 		"a value that is unavailable": (*scene).unavailableValue, "events without a primary key": (*scene).eventsWithoutKey,
 		"a marked deletion": (*scene).markedDeletion, "the default modes without a schema": (*scene).defaultModesWithoutSchema,
+		"keys without a schema": (*scene).keysWithoutSchema, "events for a table with the key": (*scene).eventsWithKeyColumn,
 	})
 }
 
@@ -116,10 +117,12 @@ func (c *scene) envelope() {
 		key(2)+inEnvelope(fields, `{"price":1.5,"payload":null}`), // the schema has the other fields
 		key(3), inEnvelope(`{"field":"id","type":"int64"}`, `{"id":4}`)+`=>{"schema":null,"payload":null}`,
 		key(5)+`{ "payload": {"payload": "spaced"}, "schema": {"type": "struct"} }`,
-		key(6)+full+" trailing", key(7)+inEnvelope(fields, `{"price":"?","payload":""}`))...)
+		key(6)+full+" trailing", key(7)+inEnvelope(fields, `{"price":"?","payload":""}`),
+		key(8)+inEnvelope(`{"field":"nested","type":"array","items":{"type":"bytes","name":"io.debezium.data.Bits","parameters":{"length":"16000"}}}`,
+			`{"payload":"","nested":[""`+strings.Repeat(`,""`, 100)+`]}`))...)
 	c.drain(upsert)
 	c.wantRows("TABLE t ORDER BY id", `1|12.50|2023-11-14 22:13:20.123+00|5|{"prices": ["-0.01"]}|p|kept`, "2|1.5|||||kept", "5|||||spaced|kept")
-	c.wantDeadLetters("8:not JSON", `9:column "price"`)
+	c.wantDeadLetters("8:not JSON", `9:column "price"`, "10:too large")
 }
 
 func (c *scene) keptEnvelopes() {
@@ -145,8 +148,9 @@ func (c *scene) truncate() {
 func (c *scene) unavailableValue() {
 	c.sql("CREATE TABLE t (id integer PRIMARY KEY, n integer, body text)")
 	c.produce(values(`1=>{"n":1,"body":"long"}`, `1=>{"n":2,"body":"__debezium_unavailable_value"}`, `2=>{"n":3,"body":"__debezium_unavailable_value"}`)...)
-	c.drain(upsert, func(cfg *sink.Config) { cfg.ReplaceRows = true })
-	c.wantRows("TABLE t", "1|2|long")
+	c.produce(values(`1=>{"id":"__debezium_unavailable_value","n":4,"body":"__debezium_unavailable_value"}`)...)
+	c.drain(ordered, func(cfg *sink.Config) { cfg.ReplaceRows = true })
+	c.wantRows("TABLE t", "1|4|long")
 	c.wantDeadLetters("2:REPLICA IDENTITY FULL")
 }
 
@@ -178,4 +182,23 @@ func (c *scene) defaultModesWithoutSchema() {
 	c.replay()
 	c.drain(epoch("", "us"))
 	c.wantRows("TABLE t ORDER BY id", "1|2024-02-29||", "2||2023-11-14 22:13:20.123456|", "4|||1.5")
+}
+
+func (c *scene) keysWithoutSchema() {
+	c.sql("CREATE TABLE t (day date PRIMARY KEY); INSERT INTO t VALUES ('2024-02-29'); CREATE TABLE raw (id bytea PRIMARY KEY); INSERT INTO raw VALUES ('\\x0102')")
+	c.produce(values(`{"day":19782}=>` + event("d", `{"day":19782}`, "null"))...)
+	c.drain(upsert)
+	c.produce(values(`{"id":"AQI="}=>`)...)
+	c.drain(upsert, func(cfg *sink.Config) { cfg.Table, cfg.Group = "raw", c.group() })
+	c.wantRows("SELECT (SELECT count(*) FROM t), (SELECT count(*) FROM raw)", "0|0")
+}
+
+func (c *scene) eventsWithKeyColumn() {
+	c.sql("CREATE TABLE t (_key text PRIMARY KEY, id integer)")
+	c.produce(values("1=>"+event("c", "null", `{"id":1}`), "1=>"+event("d", `{"id":1}`, "null"), "1=>")...)
+	stop := c.start()
+	c.awaitLog("Pass --upsert to apply the events")
+	c.withoutLease(stop)
+	c.drain(upsert)
+	c.wantRows("TABLE t")
 }

@@ -40,6 +40,7 @@ const (
 
 var (
 	errStartOver = errors.New("the table or the connection has changed")
+	errTryAgain  = errors.New("some records have become dead letters")
 	errOldBroker = errors.New("a broker is too old for queen sink; upgrade all brokers first")
 )
 
@@ -57,10 +58,11 @@ type definition struct {
 
 // database is the sink's one connection, which the lanes use in turn. It relies on no state of its session, so it works through a pooler.
 type database struct {
-	cfg     *Config
-	turn    chan struct{} // capacity 1; guards conn, timeout and cfg.Database
-	conn    *pgx.Conn     // nil after a failure
-	timeout time.Duration
+	cfg        *Config
+	turn       chan struct{} // capacity 1; guards conn, timeout, placements and cfg.Database
+	placements placements
+	conn       *pgx.Conn // nil after a failure
+	timeout    time.Duration
 
 	current atomic.Pointer[definition] // nil after a failure
 	name    atomic.Pointer[string]     // the qualified name that the command's name first stood for
@@ -121,7 +123,7 @@ func (db *database) use(ctx context.Context, f func(context.Context) error) erro
 		err = f(ctx)
 	}
 	switch _, refused := errors.AsType[refusedError](err); {
-	case err == nil || refused || errors.Is(err, errStartOver):
+	case err == nil || refused || errors.Is(err, errStartOver) || errors.Is(err, errTryAgain):
 		db.timeout = max(timeoutFirst, min(db.timeout, 4*time.Since(began)))
 		return err
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):

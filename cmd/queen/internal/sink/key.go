@@ -18,7 +18,7 @@ var (
 
 // keyFor returns the record key as it goes to one column, or to several if c is nil. Its JSON is nil if it is binary.
 func (w *row) keyFor(ctx context.Context, c *column) (_ opened, hasSchema bool, _ error) {
-	integer := c != nil && c.isInteger() && !c.Array && slices.Contains([]int{2, 4, 8}, len(w.Key))
+	integer := c != nil && c.isInteger() && !c.Array && slices.Contains([]int{2, 4, 8}, len(w.Key)) && w.header("__key_schema_id") == nil
 	if integer && w.cfg.IntegerKeys {
 		return integerKey(w.Key), false, nil
 	}
@@ -27,12 +27,13 @@ func (w *row) keyFor(ctx context.Context, c *column) (_ opened, hasSchema bool, 
 	switch {
 	case err != nil:
 		return opened{}, false, err
-	case integer && hasSchema && w.header("__key_schema_id") == nil:
+	case integer && hasSchema:
 		err = w.requireOwnSchema(ctx, key.SchemaID)
-	case integer && !hasSchema && (key.JSON == nil || w.Key[0] < ' '): // no text starts with a control character
+	case integer && (key.JSON == nil || w.Key[0] < ' '): // no text starts with a control character
 		return integerKey(w.Key), false, nil
 	}
 	v, _ := w.keyOpener.open(&key) // it is valid
+	v.payload.connect = v.payload.connect || w.isEvent
 	return v, hasSchema, err
 }
 
@@ -112,14 +113,14 @@ func (w *row) takeKey(ctx context.Context, onlyFields bool) error {
 		only = &w.Columns[w.keyFields[0]]
 	}
 	key, hasSchema, err := w.keyFor(ctx, only)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case only != nil && only.isBytea() && !hasSchema && !key.inConnect:
+	}
+	w.takeKeyFields(&key.payload)
+	switch {
+	case only != nil && w.lacks(w.keyFields[0]) && only.isBytea() && !hasSchema && !key.inConnect:
 		w.set(w.keyFields[0], byteaText(w.Key))
-	case isObject(key.payload.json):
-		w.takeKeyFields(&key.payload)
-	case onlyFields:
+	case onlyFields || isObject(key.payload.json):
 	case key.payload.json == nil:
 		w.fail(errBinaryKey)
 	case only != nil:

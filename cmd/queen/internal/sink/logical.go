@@ -2,7 +2,9 @@ package sink
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"strconv"
 	"time"
@@ -34,8 +36,13 @@ const (
 	decimalBytesMax = 62_000
 	decimalScaleMax = 16383
 
-	bitsMax = 1 << 20
+	bitsMax = 1 << 14
 )
+
+// A few bytes of a decimal or of bits can stand for thousands, so an array or an object of them may only grow so much.
+var errGrowth = errors.New("its decimals or bit strings are too large once they are decoded")
+
+func decodedBytesMax(value []byte) int { return 32*len(value) + 32<<10 }
 
 // logicalText returns PostgreSQL's input for a value of a logical type. It returns nil for a value that needs no decoding.
 func logicalText(t *connectType, value []byte) ([]byte, error) {
@@ -149,6 +156,7 @@ func appendPlainJSON(b []byte, t *connectType, value []byte, depth int) ([]byte,
 	case depth > nestingMax:
 		return nil, fmt.Errorf("the value is nested more than %d levels deep", nestingMax)
 	}
+	limit := len(b) + decodedBytesMax(value)
 	b = append(b, value[0])
 	for i, m := range split(value) {
 		if i > 0 {
@@ -158,8 +166,8 @@ func appendPlainJSON(b []byte, t *connectType, value []byte, depth int) ([]byte,
 			b = append(append(b, quote(m.name)...), ':')
 		}
 		b, err = appendPlainJSON(b, t.Field(m.name), m.value, depth+1)
-		if err != nil {
-			return nil, err
+		if err != nil || len(b) > limit {
+			return nil, cmp.Or(err, errGrowth)
 		}
 	}
 	return append(b, value[len(value)-1]), nil

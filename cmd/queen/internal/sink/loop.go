@@ -9,7 +9,7 @@ import (
 // The SQLSTATEs that the loop raises.
 const (
 	statePolicy    = "QS001" // row-level security keeps the role from changing a row that it can see
-	stateNoRow     = "QS002" // of updateRow
+	stateNoRow     = "QS002" // of updateRow and amendRow
 	stateRowExists = "QS003" // of expectNoRow
 )
 
@@ -109,9 +109,8 @@ func (g *group) applyOne() string {
 		return g.change("DELETE FROM "+g.Name+" t", exists, ifMissing)
 	case upsertRow: // the clause is for a row that another transaction inserts meanwhile, or whose key a trigger changes
 		ifMissing = g.insert() + g.onConflict(assignments) + ";"
-	case updateRow:
-		ifMissing = fmt.Sprintf("RAISE SQLSTATE '%s';", stateNoRow)
 	default:
+		ifMissing = fmt.Sprintf("RAISE SQLSTATE '%s';", stateNoRow)
 	}
 	if len(assignments) == 0 {
 		return fmt.Sprintf("IF NOT %s THEN %s END IF;", exists, ifMissing)

@@ -47,6 +47,8 @@ var features = []feature{
 		ALTER TABLE TBL ADD rows_before bigint DEFAULT TBL_count()`},
 	{name: "a trigger that logs", after: trigger("log", "AFTER INSERT OR UPDATE OR DELETE", "ROW",
 		"INSERT INTO TBL_log (entry) SELECT concat(TG_OP, new.id, old.id, new.a, '/', count(*)) FROM TBL; RETURN NULL")},
+	{name: "a trigger after updates", after: trigger("late", "AFTER UPDATE", "ROW", "INSERT INTO TBL_log (entry) SELECT string_agg(x::text, '' ORDER BY id) FROM (SELECT id, a, b, c, parent FROM TBL) x; RETURN NULL")},
+	{name: "a trigger before updates", after: trigger("early", "BEFORE UPDATE", "ROW", "new.notes := (SELECT concat(count(*), '/', sum(a)) FROM TBL); RETURN new")},
 	{name: "a trigger for a column", after: trigger("column", "BEFORE UPDATE OF a", "ROW", "new.notes := concat(old.notes, '+'); RETURN new")},
 	{name: "a trigger that refuses", after: trigger("refuse", "BEFORE UPDATE", "ROW", "IF new.a < old.a - 5 THEN RAISE 'too low'; END IF; RETURN new")},
 	{name: "a trigger that skips", after: trigger("skip", "BEFORE UPDATE OR DELETE", "ROW", "RETURN CASE WHEN old.a % 3 = 0 THEN NULL WHEN TG_OP = 'DELETE' THEN old ELSE new END")},
@@ -89,7 +91,7 @@ func TestTheTableIsWhatItsRecordsGiveOneAtATime(t *testing.T) {
 			c.sql("CREATE TABLE parents (id integer PRIMARY KEY); INSERT INTO parents SELECT generate_series(0, 8)")
 			m := &model{scene: c, rand: r, conn: c.connect(c.url()), numeric: has(chosen, numericKey)}
 			defer m.conn.Close(t.Context())
-			for _, mode := range []string{"append", "upsert", "replace"} {
+			for _, mode := range []string{"append", "upsert", "replace"}[:level.Choose(3-min(n%4, 1), 3)] { // the last is much like the second
 				m.run(mode, chosen)
 			}
 		})
@@ -144,12 +146,9 @@ func (m *model) run(mode string, chosen []feature) {
 
 	var dead []int64
 	var history []string
-	for range 3 {
+	for round := range level.Choose(3, 6) {
 		var records []*kgo.Record
-		// Batches without a bad record, and with the same fields throughout, take the fastest statements.
-		careless, fixed := m.rand.IntN(2) == 0, []map[string]any{nil, m.fields(false)}[m.rand.IntN(2)]
-		for range 2 + m.rand.IntN(14) {
-			ch := m.change(mode, careless, fixed)
+		for _, ch := range m.changes(mode, round%3) {
 			record := &kgo.Record{Key: []byte(ch.id)}
 			if ch.fields != nil {
 				record.Value, _ = json.Marshal(ch.fields)
@@ -165,9 +164,11 @@ func (m *model) run(mode string, chosen []feature) {
 			cfg.Table, cfg.Upsert, cfg.ReplaceRows, cfg.AnyOrder = got, mode != "append", mode == "replace", true
 		})
 		// A rollback leaves gaps in a sequence, so only the order of its numbers counts.
-		const contents = `SELECT (SELECT string_agg((to_jsonb(x) - 'n')::text, E'\n' ORDER BY to_jsonb(x) -> 'n', id) FROM TBL x),
-			(SELECT string_agg(concat(entry, first, second), ' ' ORDER BY position) FROM TBL_log)`
-		rows, wantRows := m.sql(strings.ReplaceAll(contents, "TBL", got)), m.sql(strings.ReplaceAll(contents, "TBL", want))
+		const contents = `SELECT concat((SELECT string_agg((to_jsonb(x) - 'n')::text, E'\n' ORDER BY to_jsonb(x) -> 'n', id) FROM TBL x), ' ',
+			(SELECT string_agg(concat(entry, first, second), ' ' ORDER BY position) FROM TBL_log))`
+		var rows, wantRows string
+		m.must(m.conn.QueryRow(m.Context(), strings.ReplaceAll(contents, "TBL", got)).Scan(&rows))
+		m.must(m.conn.QueryRow(m.Context(), strings.ReplaceAll(contents, "TBL", want)).Scan(&wantRows))
 		if letters := slices.Sorted(maps.Keys(m.deadLetters(group))); rows != wantRows || !slices.Equal(letters, dead) {
 			m.Fatalf("%s\n%s\ngave:\n%s\ndead: %v\nwant:\n%s\ndead: %v", strings.ReplaceAll(sql, "TBL", got), strings.Join(history, "\n"), rows, letters, wantRows, dead)
 		}
@@ -175,22 +176,35 @@ func (m *model) run(mode string, chosen []feature) {
 	}
 }
 
-func (m *model) change(mode string, careless bool, fixed map[string]any) change {
-	ch := change{id: fmt.Sprint(m.rand.IntN(7))}
-	if mode == "append" {
-		ch.id = fmt.Sprint(m.rand.IntN(10) + m.rand.IntN(2)*m.rand.IntN(1000))
+// The kinds of batches. Only one without a bad record, and with the same fields throughout, is written by the fastest statements.
+const (
+	anything = iota
+	sweeps   // over all keys, with the same fields and no tombstone
+	uniform  // with the same fields
+)
+
+func (m *model) changes(mode string, kind int) (all []change) {
+	careless, names := kind != sweeps && m.rand.IntN(2) == 0, slices.Sorted(maps.Keys(m.fields(false)))
+	for _, id := range slices.Repeat(m.rand.Perm(8), 2) {
+		if kind != sweeps {
+			id = m.rand.IntN(7)
+		}
+		if mode == "append" {
+			id += m.rand.IntN(2) * m.rand.IntN(1000)
+		}
+		ch := change{id: fmt.Sprint(id)}
+		if m.numeric {
+			ch.id += []string{"", ".0", ".00"}[m.rand.IntN(3)]
+		}
+		if mode == "append" || kind == sweeps || m.rand.IntN(4) > 0 {
+			for ch.fields = m.fields(careless); kind != anything && !slices.Equal(names, slices.Sorted(maps.Keys(ch.fields))); {
+				ch.fields = m.fields(careless)
+			}
+			ch.fields["id"] = json.Number(ch.id)
+		}
+		all = append(all, ch)
 	}
-	if m.numeric {
-		ch.id += []string{"", ".0", ".00"}[m.rand.IntN(3)]
-	}
-	if mode != "append" && m.rand.IntN(4) == 0 {
-		return ch
-	}
-	for ch.fields = m.fields(careless); fixed != nil && !slices.Equal(slices.Sorted(maps.Keys(fixed)), slices.Sorted(maps.Keys(ch.fields))); {
-		ch.fields = m.fields(careless)
-	}
-	ch.fields["id"] = json.Number(ch.id)
-	return ch
+	return all
 }
 
 func (m *model) fields(careless bool) map[string]any {

@@ -2,11 +2,10 @@ package sink
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"hash/maphash"
 	"slices"
-	"strings"
-	"sync"
 
 	"queenmq/queen/api"
 	"queenmq/queen/client"
@@ -31,7 +30,7 @@ func (l *lane) checkOrder(ctx context.Context, t *table, b *batch, records []*re
 		return nil, fmt.Errorf("read how the topic is partitioned: %w", err)
 	}
 	if !l.AnyOrder && !slices.ContainsFunc(t.keys, func(i int) bool { return t.Columns[i].Name == partitionColumn }) {
-		records = l.blockUnordered(t, &topic, b, records)
+		records = blockUnordered(t, &topic, b, records)
 	}
 	return records, l.checkReplays(ctx, t, &topic, records)
 }
@@ -39,8 +38,9 @@ func (l *lane) checkOrder(ctx context.Context, t *table, b *batch, records []*re
 // changesRow reports whether a record is to be written, with a result that depends on the order of its row's records.
 func (r *record) changesRow() bool { return r.failure == nil && r.action.changesRow() }
 
-func (l *lane) blockUnordered(t *table, topic *api.SinkOrder, b *batch, records []*record) []*record {
-	earlier := map[uint64]placement{} // of this batch
+var errOlderRecords = errors.New("partitions were added to the topic, which has moved keys. So the group first finishes the records from before that, in all partitions")
+
+func blockUnordered(t *table, topic *api.SinkOrder, b *batch, records []*record) []*record {
 	for i := 0; i < len(records); i++ {
 		r := records[i]
 		var cause error
@@ -53,13 +53,12 @@ func (l *lane) blockUnordered(t *table, topic *api.SinkOrder, b *batch, records 
 		case topic.KeyDisagreement != "":
 			cause = fmt.Errorf("%s. The sink then continues, but the records that are already stored may be out of order. %s", topic.KeyDisagreement, orderAdvice)
 		case awaitsOlderRecords(topic, r, i == 0 || records[i-1].PartitionID != r.PartitionID):
-		case topic.Partitions == 1 || r.isReplay():
+			cause = errOlderRecords
+		case topic.Partitions == 1:
 			continue
 		default:
-			cause = l.placements.check(t, r, earlier)
-			if cause == nil {
-				continue
-			}
+			r.rowHash = t.hashKey(r)
+			continue
 		}
 		records = b.block(records, r, cause)
 		i--
@@ -74,11 +73,8 @@ func awaitsOlderRecords(topic *api.SinkOrder, r *record, first bool) bool {
 }
 
 // placements remembers the partition that has last written each of the recent rows. Record keys are only meant to keep a row
-// in one partition, and this notices most cases in which they do not. It is safe for concurrent use.
-type placements struct {
-	mu    sync.Mutex
-	slots []placement // by the hash; nil until the first use
-}
+// in one partition, and this notices most cases in which they do not. It has a slot for each hash, or is nil before its first use.
+type placements []placement
 
 type placement struct {
 	hash      uint64 // of the primary key's text
@@ -98,46 +94,51 @@ func (t *table) hashKey(r *record) (hash uint64) {
 	return hash
 }
 
-// check fails if a record of another partition has changed the row of r, and was not stored before r. batch has the records
-// that will be written before r, and check adds r to it.
-func (p *placements) check(t *table, r *record, batch map[uint64]placement) error {
-	r.rowHash = t.hashKey(r)
-	last, found := batch[r.rowHash]
-	if !found {
-		p.mu.Lock()
-		if p.slots != nil {
-			last = p.slots[r.rowHash%placementsMax]
+// errOvertaken makes a dead letter and no wait, because a restarted sink would not know the reason, and would write the record.
+var errOvertaken = badRecordError{errors.New("the record was not written, because its row has a record in another partition that is not older and came first. " +
+	"A replay could overwrite that. Produce all records of a row with one key, and to one partition. " + orderAdvice)}
+
+// admit reports whether each of a transaction's records is newer than its row's last record from another partition. It makes
+// the others dead letters.
+func (p placements) admit(records []*record) (all bool) {
+	all = true
+	var earlier map[uint64]placement
+	for _, r := range records {
+		if r.rowHash == 0 {
+			continue
 		}
-		p.mu.Unlock()
+		last, found := earlier[r.rowHash]
+		if !found && p != nil {
+			last = p[r.rowHash%placementsMax]
+		}
+		own := r.placement()
+		if last.hash == own.hash && last.partition != own.partition && last.storedAt >= own.storedAt {
+			r.failure, all = errOvertaken, false
+			continue
+		}
+		if earlier == nil {
+			earlier = make(map[uint64]placement, len(records))
+		}
+		earlier[r.rowHash] = own
 	}
-	own := r.placement()
-	if last.hash != own.hash || last.partition == own.partition || last.storedAt < own.storedAt {
-		batch[r.rowHash] = own
-		return nil
-	}
-	var key []string
-	for _, i := range t.keys {
-		key = append(key, fmt.Sprintf("%s=%.60q", t.Columns[i].Name, r.cells[r.find(i)].text))
-	}
-	return fmt.Errorf("the row with %s also has a record in another partition, which is not older than this one and is written first. "+
-		"Produce all records of a row with one key, and to one partition. %s", strings.Join(key, ", "), orderAdvice)
+	return all
 }
 
 func (r *record) placement() placement {
 	return placement{r.rowHash, r.PartitionID, r.CreatedAt.UnixMicro()}
 }
 
-// note remembers records that have been committed.
+// note remembers records that have been committed. A replay does not replace a later record.
 func (p *placements) note(records []*record) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
 	for _, r := range records {
-		if r.rowHash == 0 || r.failure != nil {
+		if r.rowHash == 0 {
 			continue
 		}
-		if p.slots == nil {
-			p.slots = make([]placement, placementsMax)
+		if *p == nil {
+			*p = make(placements, placementsMax)
 		}
-		p.slots[r.rowHash%placementsMax] = r.placement()
+		if slot, own := &(*p)[r.rowHash%placementsMax], r.placement(); slot.hash != own.hash || slot.storedAt <= own.storedAt {
+			*slot = own
+		}
 	}
 }

@@ -5,11 +5,14 @@ package sink_test
 import (
 	"fmt"
 	"hash/crc32"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"queenmq/cmd/queen/internal/sink"
+	"queenmq/compat/testkit/poll"
+	"queenmq/queen/api"
 )
 
 func TestAnOldRecordDoesNotWin(t *testing.T) {
@@ -87,7 +90,11 @@ func (c *scene) unrelatedKey() {
 	c.start(ordered, func(cfg *sink.Config) { cfg.Topic = queue })
 	c.awaitRows("TABLE t", "1|2")
 	c.sql("ALTER TABLE t ADD late boolean")
-	c.awaitLog(`also has a record in another partition`)
+	c.awaitLog("its row has a record in another partition")
+	_, _, err := c.api.ReplayAllDeadLetters(c.Context(), api.ReplayRequest{Queue: queue}, nil)
+	c.must(err)
+	poll.Until(c, "the replay is refused too", func() bool { return strings.Count(c.log.String(), "its row has a record in another partition") == 2 })
+	c.wantRows("TABLE t", "1|2|")
 	c.push(queue, "c", `{"id":1,"v":3}`)
 	c.awaitRows("TABLE t", "1|3|")
 }

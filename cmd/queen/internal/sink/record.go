@@ -20,12 +20,13 @@ import (
 type record struct {
 	queentype.StoredMessage
 
+	isEvent   bool // it is a change event of Debezium
 	converted bool
 	action    action
 	cells     []cell
 	resets    []int  // the columns that an update returns to their defaults
 	decoded   int    // the bytes of JSON that the registry has made of it, which its cells may keep in memory
-	rowHash   uint64 // of its primary key, once placements has checked it
+	rowHash   uint64 // of its primary key, if placements is to check it
 	failure   error  // makes it a dead letter
 }
 
@@ -36,7 +37,7 @@ const (
 	insertRow   action = iota // or pass it to the function
 	upsertRow                 // update the row with its primary key, or else insert one
 	updateRow                 // it lacks values, so it is a dead letter if there is no row to update
-	amendRow                  // update the row if there is one; a replay that later records have partly overwritten
+	amendRow                  // the same for a replay that later records have partly overwritten
 	deleteRow                 // delete the row if there is one
 	expectNoRow               // a tombstone without --upsert, which is a dead letter if its row exists
 	superseded                // a replay that is completed without being written

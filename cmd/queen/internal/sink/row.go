@@ -30,8 +30,7 @@ type row struct {
 	*converter
 
 	content content // the object whose fields go to columns
-	isEvent bool    // it is from a change event of Debezium
-	op      byte    // of that event; 0 if it does not say
+	op      byte    // of a change event; 0 if it does not say
 	logged  bool    // the table keeps each event as a row
 
 	matched     int   // the fields that have a column
@@ -130,6 +129,10 @@ func (w *row) chooseAction(tombstone bool) action {
 		return superseded
 	case w.isEvent && len(w.keys) == 0:
 		return w.actionWithoutKey()
+	case w.isEvent && w.keepsKey && !w.cfg.Upsert: // the tombstone after a deletion would become a row
+		w.wait(fmt.Errorf("the record is a change event of Debezium, and %s has the column %s. Pass --upsert to apply the events, or add the column %s to keep each as a row",
+			w.Name, keyColumn, valueColumn))
+		return superseded
 	case w.op == 'd', tombstone && w.cfg.Upsert:
 		return deleteRow
 	case tombstone && !w.keepsKey:
@@ -198,16 +201,18 @@ func (w *row) setFields() {
 			w.setField(i, m)
 		}
 	}
-	for n, m := range w.loose {
-		i, _, _ := w.columnFor(m.name)
-		if w.lacks(i) {
-			w.setField(i, m)
-			continue
-		}
-		if slices.ContainsFunc(w.loose[:n], func(other member) bool { return bytes.Equal(fold(nil, other.name), fold(nil, m.name)) }) {
+	taken := make([]int, 0, 32) // the columns of these fields
+	for _, m := range w.loose {
+		switch i, _, _ := w.columnFor(m.name); {
+		case slices.Contains(taken, i):
 			w.fail(badRecord("the value has two fields for column %q", w.Columns[i].Name))
+			return
+		case w.lacks(i):
+			taken = append(taken, i)
+			w.setField(i, m)
+		default:
+			w.dropField(m.name, false)
 		}
-		w.dropField(m.name, false)
 	}
 }
 
@@ -217,6 +222,7 @@ func (w *row) setField(i int, m member) {
 	case c.Generated && w.content.connect: // the table computes it again
 	case c.Generated, c.Identity == "a" && !w.content.connect && (!c.Key || !w.cfg.Upsert):
 		w.dropField(m.name, true)
+	case c.Key && isUnavailable(m.value): // the record key may have it
 	case isUnavailable(m.value) && !w.logged:
 		w.given[i], w.unavailable = true, append(w.unavailable, i)
 		w.matched++

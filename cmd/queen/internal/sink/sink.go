@@ -68,10 +68,9 @@ func (c *Config) role() string { return c.Database.User }
 // sink is one call of Run.
 type sink struct {
 	Config
-	db         *database
-	report     report
-	placements placements
-	histories  histories
+	db        *database
+	report    report
+	histories histories
 
 	busy     atomic.Int32 // the lanes that hold a batch
 	activeAt atomic.Pointer[time.Time]

@@ -1,5 +1,5 @@
 -- Describes the table $1 as JSON, for the type description. The object is empty if there is none. A sink runs this in each
--- transaction, so it reads the catalog only by index.
+-- transaction, so each step can use an index of the catalog.
 --
 -- A column's type is that below its domains. It has the precision of a number or a time, by which two keys can be equal. But it
 -- has no length: a cast to varchar(3) would cut a longer text, whereas the assignment to the column refuses it.
@@ -52,7 +52,7 @@ SELECT COALESCE((
                       'declared', format_type(a.atttypid, a.atttypmod), 'modifier', a.atttypmod, 'domain', b.oid <> a.atttypid,
                       'collation', NULLIF(a.attcollation, 0)::regcollation::text,
                       'output', (SELECT f.proname FROM pg_catalog.pg_proc f WHERE f.oid = e.typoutput), 'category', e.typcategory,
-                      'default', COALESCE(pg_get_expr(d.adbin, d.adrelid), pg_get_expr(t.typdefaultbin, 0)),
+                      'default', CASE a.attgenerated WHEN '' THEN pg_get_expr(COALESCE(d.adbin, t.typdefaultbin), 0) END, -- with the table's OID, it takes cubic time
                       'identity', a.attidentity, 'generated', a.attgenerated <> '', 'notNull', a.attnotnull,
                       'updatable', has_column_privilege(c.oid, a.attnum, 'UPDATE'),
                       'key', o.equals IS NOT NULL, 'equals', o.equals) ORDER BY a.attnum) AS columns,
@@ -61,7 +61,7 @@ SELECT COALESCE((
                   bool_and(o.exact) AS exact_keys
              FROM pg_catalog.pg_attribute a
             CROSS JOIN LATERAL (SELECT y.oid, y.typbasetype, y.typcategory, y.typelem, y.typtypmod, y.typdefaultbin FROM pg_catalog.pg_type y WHERE y.oid = a.atttypid LIMIT 1) t
-             LEFT JOIN LATERAL (SELECT y.oid, y.adbin, y.adrelid FROM pg_catalog.pg_attrdef y WHERE y.adrelid = a.attrelid AND y.adnum = a.attnum AND a.atthasdef LIMIT 1) d ON true
+             LEFT JOIN LATERAL (SELECT y.oid, y.adbin FROM pg_catalog.pg_attrdef y WHERE y.adrelid = a.attrelid AND y.adnum = a.attnum AND a.atthasdef LIMIT 1) d ON true
             CROSS JOIN LATERAL (
                   WITH RECURSIVE base(oid, typbasetype, typcategory, typelem, typmod) AS (
                       SELECT t.oid, t.typbasetype, t.typcategory, t.typelem, GREATEST(a.atttypmod, t.typtypmod)
@@ -72,12 +72,14 @@ SELECT COALESCE((
             CROSS JOIN LATERAL (SELECT y.typoutput, y.typcategory FROM pg_catalog.pg_type y
                                  WHERE y.oid = CASE b.typcategory WHEN 'A' THEN b.typelem ELSE b.oid END LIMIT 1) e
              LEFT JOIN LATERAL ( -- an extension's operator may be outside the search_path; support function 4 says that equal values have the same bytes
+                                 -- A key WITHOUT OVERLAPS names no row. Its index is not a B-tree, which is the method 403.
                   SELECT (SELECT (SELECT format('OPERATOR(%s.%s)', p.oprnamespace::regnamespace, p.oprname) FROM pg_catalog.pg_operator p WHERE p.oid = m.amopopr)
                             FROM pg_catalog.pg_amop m
                            WHERE (m.amopfamily, m.amoplefttype, m.amoprighttype, m.amopstrategy) = (y.opcfamily, y.opcintype, y.opcintype, 3)) AS equals,
                          EXISTS (SELECT FROM pg_catalog.pg_amproc m
                                   WHERE (m.amprocfamily, m.amproclefttype, m.amprocrighttype, m.amprocnum) = (y.opcfamily, y.opcintype, y.opcintype, 4))
                          AND NOT EXISTS (SELECT FROM pg_catalog.pg_collation l WHERE l.oid = a.attcollation AND NOT l.collisdeterministic) AS exact
-                    FROM pg_catalog.pg_opclass y WHERE y.oid = k.indclass[array_position(k.conkey, a.attnum) - 1] LIMIT 1) o ON true
+                    FROM pg_catalog.pg_opclass y WHERE y.oid = k.indclass[array_position(k.conkey, a.attnum) - 1]
+                     AND y.opcmethod = 403 AND a.attnum = ANY (k.conkey) LIMIT 1) o ON true
             WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped) a
      WHERE c.oid = to_regclass($1::text)), '{}')

@@ -20,7 +20,7 @@ const beginTemplate = `BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL jit = off
 
 var binaryParams = []int16{pgx.BinaryFormatCode}
 
-// commit writes and acknowledges records in one transaction. After a refusedError, nothing has changed. With errStartOver,
+// commit writes and acknowledges records in one transaction. After a refusedError or errTryAgain, nothing has changed. With errStartOver,
 // the records must be popped again. After any other error, the transaction may have committed.
 func (db *database) commit(ctx context.Context, to *definition, b *batch, records []*record) error {
 	rows := slices.DeleteFunc(slices.Clone(records), func(r *record) bool { return !r.isWritten() })
@@ -36,6 +36,9 @@ func (db *database) commit(ctx context.Context, to *definition, b *batch, record
 			return errStartOver
 		}
 		b.conn = db.conn
+		if !db.placements.admit(rows) {
+			return errTryAgain
+		}
 		began := time.Now()
 		text, err := db.begin(ctx, write)
 		b.writeTime += time.Since(began)
@@ -50,7 +53,11 @@ func (db *database) commit(ctx context.Context, to *definition, b *batch, record
 		case len(records) == 0:
 			return db.rollback(ctx)
 		}
-		return db.acknowledge(ctx, b.lease, records)
+		err = db.acknowledge(ctx, b.lease, records)
+		if err == nil {
+			db.placements.note(rows)
+		}
+		return err
 	})
 }
 

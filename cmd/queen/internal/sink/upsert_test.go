@@ -33,7 +33,7 @@ func TestUpsert(t *testing.T) {
 		"a key that returns": (*scene).returningKey, "equal keys": (*scene).equalKeys, "binary keys": (*scene).binaryKeys, "replays": (*scene).replays, "a replay that the log has lost": (*scene).lostReplay, "a replay before a long log": (*scene).distantReplay,
 		"a replay before a skipped record": (*scene).replayBeforeSkipped, "a replay before a trimmed record": (*scene).replayBeforeTrimmed,
 		"replays in one pass": (*scene).replaysInOnePass, "integer keys": (*scene).integerKeys, "fields of a schema": (*scene).schemaFields,
-		"a cascade within a batch": (*scene).cascade, "a tombstone without the flag": (*scene).plainTombstone,
+		"a cascade within a batch": (*scene).cascade, "a tombstone without the flag": (*scene).plainTombstone, "a replay without its row": (*scene).replayWithoutRow,
 	})
 }
 
@@ -226,7 +226,7 @@ func (c *scene) lostReplay() {
 	c.drain(upsert)
 	c.sql("ALTER TABLE t DROP CONSTRAINT small")
 	c.replay()
-	c.drain(upsert)
+	c.drainAnyway(upsert)
 	c.wantRows("TABLE t", "2|2")
 	c.wantDeadLetters("0:no longer has all later records")
 }
@@ -324,4 +324,18 @@ func (c *scene) replaysInOnePass() {
 	if inBase64 := int64(500_000 * 4 / 3); fetched.Load() < inBase64 || fetched.Load() > inBase64*11/10 {
 		c.Errorf("the sink has fetched %d bytes of a log with %d", fetched.Load(), inBase64)
 	}
+}
+
+// The sink cannot know that the later record was skipped, and must not lose the rest of the replay.
+func (c *scene) replayWithoutRow() {
+	c.sql("CREATE TABLE t (id integer PRIMARY KEY, v integer CONSTRAINT small CHECK (v < 100), w integer)")
+	c.produce(values(`{"id":1,"v":101,"w":1}`)...)
+	c.drainAnyway(upsert)
+	c.produce(values(`{"id":1,"v":1}`)...)
+	_, err := c.api.Seek(c.Context(), c.group(), c.name, api.SeekRequest{ToEnd: true})
+	c.must(err)
+	c.sql("ALTER TABLE t DROP CONSTRAINT small")
+	c.replay()
+	c.drainAnyway(upsert)
+	c.wantDeadLetters("0:has later records, but does not exist")
 }
