@@ -93,8 +93,10 @@ func (w *sinks) runSink(ctx context.Context, r *rand.Rand) error {
 	if err != nil {
 		return nil // PostgreSQL is down, so its address is not known
 	}
-	args := []string{"sink", sunkTopic, "--table", "public.sunk", "--upsert",
-		"--database-url", cmp.Or(w.hostsURL, conn.Config().ConnString()), "--lease", sinkLease.String()}
+	args := []string{
+		"sink", sunkTopic, "--table", "public.sunk", "--upsert",
+		"--database-url", cmp.Or(w.hostsURL, conn.Config().ConnString()), "--lease", sinkLease.String(),
+	}
 	_ = conn.Close(ctx)
 	brokers := w.site.Cluster().HTTP
 	for i, at := range r.Perm(len(brokers)) {

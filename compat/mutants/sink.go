@@ -17,7 +17,7 @@ func init() {
 	add("rows that affect each other share a statement", pkg, model, dir+"insert.go", "return !t.InsertTriggers && !t.ReadsRows && !t.RowSecurity", "return true")
 	add("only a key's last record is checked", pkg, model, dir+"insert.go", "g.ChangeTriggers || g.Constrained || !g.ExactKeys ||", "")
 	add("a trigger after updates sees later rows", pkg, model, dir+"insert.go", "|| g.LateEffects ", "")
-	add("a replay overwrites later records", pkg, "TestReplaysGiveTheTableOfAllRecordsInOrder", dir+"replay.go", "c.deletes || c.states[column] != omitted", "c.deletes")
+	add("a replay overwrites later records", pkg, "TestReplaysGiveTheTableOfAllRecordsInOrder", dir+"replay.go", "c.states[column] != omitted", "c.deletes")
 	add("a replay ignores trimming", pkg, "TestUpsert", dir+"replay.go", "r.Offset+1 >= after.TrimmedTo", "after.TrimmedTo >= 0")
 	add("newer records pass those from before more partitions", pkg, "TestAnOldRecordDoesNotWin", "sink_order.sql", "l.oldest_at < q.grown_at", "false")
 }

@@ -35,11 +35,12 @@ const (
 func sinks() (all []comparison) {
 	plain, consumer := peer{name: "`COPY`"}, peer{name: "franz-go"}
 	small := orderTopic{records: 500_000, partitions: 6, noteBytes: 20, format: ordersInJSON}
-	one, upserts, function, avro, events := small, small, small, small, small
-	one.partitions, upserts.keys, function.function, avro.format = 1, 50_000, true, ordersInAvro
-	events.records, events.format = 200_000, ordersFromDebezium
+	one, short := small, small
+	one.partitions, short.records = 1, 200_000
+	upserts, function, avro, events := short, short, short, short
+	upserts.keys, function.function, avro.format, events.format = 50_000, true, ordersInAvro, ordersFromDebezium
 	triggered := upserts
-	triggered.records, triggered.trigger = 200_000, true
+	triggered.trigger = true
 	for _, b := range []struct {
 		name string
 		orderTopic
@@ -68,7 +69,7 @@ type orderTopic struct {
 	keys                           int // if set, the ids repeat and the rows are upserted
 	format                         orderFormat
 	function                       bool // the sink calls one
-	trigger                        bool // the table has one, so the sink writes each record alone
+	trigger                        bool // the table has one for updates, so the sink must write every version of a row
 }
 
 // copier is a side that writes the whole backlog to an empty table in each round.

@@ -218,6 +218,6 @@ func (l *lane) count(records []*record) {
 		l.Log.Warn("records became dead letters", "records", dead, "firstPartition", first.Partition, "firstOffset", first.Offset, "firstError", first.reason())
 	}
 	if skipped > 0 {
-		l.Log.Info("replayed dead letters were not written, because later records have overwritten them", "records", skipped)
+		l.Log.Info("replayed dead letters were not written, because their rows have later records", "records", skipped)
 	}
 }

@@ -46,17 +46,16 @@ type inquiry struct {
 	err     error // has ended the inquiry
 }
 
-// check runs statements in a transaction that it rolls back. If one is refused, it returns that one's index and its error.
+// check runs statements in a transaction that it rolls back. It returns the results of those that succeed. If one is refused,
+// it also returns that one's index and its error.
 func (q *inquiry) check(ctx context.Context, statements ...statement) (results []*pgconn.Result, at int, refusal error) {
-	if q.err != nil || len(statements) == 0 {
-		return nil, 0, nil
+	if q.err == nil && len(statements) > 0 {
+		results, q.err = q.db.read(ctx, statements...)
 	}
-	results, err := q.db.read(ctx, statements...)
-	if errors.As(err, new(refusedError)) {
-		return nil, len(results), err
+	if errors.As(q.err, new(refusedError)) {
+		refusal, q.err = q.err, nil
 	}
-	q.err = err
-	return results, 0, nil
+	return results, len(results), refusal
 }
 
 // rows returns the rows of a query, or none if it fails.
@@ -76,7 +75,7 @@ func (q *inquiry) rows(ctx context.Context, sql string, params ...string) [][][]
 func (q *inquiry) surroundings(ctx context.Context, table uint32) error {
 	switch e := q.refusal; {
 	case e.Code == "42501" && strings.HasPrefix(e.Routine, "aclcheck_error"): // row-level security has the same SQLSTATE
-		return fmt.Errorf("%w Grant role %q the privilege on that object", e, q.db.cfg.role())
+		return fmt.Errorf("%w Grant role %q the privilege on that object. %s", e, q.db.cfg.role(), privilegesFor(q.record.action))
 	case e.Code == "23514" && e.Routine == "ExecFindPartition":
 		return fmt.Errorf("%w Create that partition", e)
 	case !hasState(e, "21", "22", "23", "44", "54000", "54001", "P0"), e.Code == "2200H":
@@ -87,6 +86,17 @@ func (q *inquiry) surroundings(ctx context.Context, table uint32) error {
 		}
 	}
 	return nil
+}
+
+func privilegesFor(a action) string {
+	switch a {
+	case insertRow:
+		return "A sink needs INSERT on its table and USAGE on its sequences, or EXECUTE on its function"
+	case deleteRow:
+		return "A deletion needs SELECT and DELETE"
+	default:
+		return "An upsert needs SELECT, INSERT and UPDATE"
+	}
 }
 
 func (*function) blame(ctx context.Context, q *inquiry) error {
@@ -104,7 +114,8 @@ func (t *table) blame(ctx context.Context, q *inquiry) error {
 		return errTombstone
 	case stateNoRow:
 		if q.record.action == amendRow {
-			return badRecord("the replay was not written: its row has later records, but does not exist. If they are dead letters, replay this one again after them")
+			return badRecord("the replay was not written: its row has later records, but does not exist. If those are dead letters, replay this one again after them. " +
+				"If they were skipped or purged, produce it again")
 		}
 		return badRecord("Debezium has left out a large value as unchanged, and %s has no row with this key that could keep it. "+
 			"That happens if the source changes a primary key. Set REPLICA IDENTITY FULL on the source table, and update its row again", t.Name)

@@ -163,7 +163,9 @@ func (db *database) connect(ctx context.Context) (err error) {
 	case !current:
 		return setupError{errOldBroker}
 	case !granted:
-		return fmt.Errorf("the role may not complete records. As the owner of Queen's schema, run: SELECT %s.grant_complete(%s)", identifier(db.cfg.Schema), role)
+		return fmt.Errorf("the role may not complete records. As the owner of Queen's schema, run this with the topic, or with a prefix of all the role's topics: "+
+			"SELECT %s.grant_complete(%s, '%s')",
+			identifier(db.cfg.Schema), role, strings.ReplaceAll(db.cfg.Topic, "'", "''"))
 	}
 	return nil
 }

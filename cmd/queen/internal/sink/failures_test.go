@@ -58,7 +58,7 @@ func (c *scene) setUpLate() {
 	c.admin("SELECT queen.revoke_complete('APP')")
 	c.start()
 	for _, step := range [][2]string{
-		{`SELECT "queen".grant_complete('APP')`, "SELECT queen.grant_complete('APP', 'other')"},
+		{`SELECT "queen".grant_complete('APP', 'APP')`, "SELECT queen.grant_complete('APP', 'other')"},
 		{"the table t does not exist", "CREATE TABLE APP.t (id integer); GRANT SELECT ON APP.t TO APP"},
 		{`permission denied for table t (SQLSTATE 42501). Grant role "APP"`, "GRANT INSERT ON APP.t TO APP; ALTER TABLE APP.t ENABLE ROW LEVEL SECURITY"},
 		{"row-level security", "CREATE POLICY anyone ON APP.t USING (true)"},

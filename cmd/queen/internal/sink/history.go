@@ -32,7 +32,7 @@ const (
 type history struct {
 	table        *table
 	next         int64 // the offset up to which it has read
-	completeFrom int64 // retention had deleted records below it before they were read
+	completeFrom int64 // what has happened to the rows below it is not known
 	rows         []*rowHistory
 	letters      map[int64]letter // by offset
 }
@@ -50,16 +50,19 @@ type rowHistory struct {
 
 // change is what a record does to its row.
 type change struct {
-	offset  int64
-	deletes bool
-	states  string // see table.states
-	letter  bool   // it was a dead letter when it was read
+	offset   int64
+	deletes  bool
+	states   string // see table.states
+	letter   bool   // it was a dead letter when it was read
+	doubtful bool   // it does not fit the table now, so the group may have skipped it
 }
 
 // add adds the latest change. Of the applied ones that write the same columns, only the last matters.
 func (h *rowHistory) add(c change) {
 	if !c.letter {
-		h.changes = slices.DeleteFunc(h.changes, func(old change) bool { return !old.letter && old.deletes == c.deletes && old.states == c.states })
+		h.changes = slices.DeleteFunc(h.changes, func(old change) bool {
+			return !old.letter && old.doubtful == c.doubtful && old.deletes == c.deletes && old.states == c.states
+		})
 	}
 	h.changes = append(h.changes, c)
 }
@@ -145,7 +148,10 @@ func (l *lane) readPage(ctx context.Context, h *history, replay *record, dead ma
 		if _, waits := errors.AsType[registryError](err); waits && !errors.Is(err, schemaregistry.ErrNotInRegistry) { // the group has skipped such a record
 			return err
 		}
-		size += r.size()
+		r.failure, size = err, size+r.size()
+		if r.action == superseded && r.isEvent { // such as a truncate, which a user has applied by hand
+			h.completeFrom = r.Offset
+		}
 		if h.table.hasKey(r) {
 			records = append(records, r)
 		}
@@ -153,7 +159,7 @@ func (l *lane) readPage(ctx context.Context, h *history, replay *record, dead ma
 	var states []byte
 	if err := h.match(ctx, l.db, records, dead, func(r *record, row *rowHistory) {
 		states = h.table.states(states, r)
-		row.add(change{r.Offset, r.action == deleteRow || r.action == expectNoRow, unique.Make(string(states)).Value(), dead[r.Offset]})
+		row.add(change{r.Offset, r.action == deleteRow || r.action == expectNoRow, unique.Make(string(states)).Value(), dead[r.Offset], r.failure != nil})
 		if dead[r.Offset] {
 			h.letters[r.Offset] = letter{row, true}
 		}

@@ -10,8 +10,11 @@ import (
 	"queenmq/queen/client"
 )
 
-var errReplayTooOld = badRecordError{errors.New("the replay was not written: a later record may have changed its row, and the topic no longer has all later records " +
-	"in this partition. If the record is still current, produce it again")}
+var errReplayTooOld = badRecordError{errors.New("the replay was not written: a later record may have changed its row. The partition no longer has all later records, " +
+	"or has a truncate among them, or partitions were added. If the record is still current, produce it again")}
+
+var errReplayInDoubt = badRecordError{errors.New("the replay was not written: its row has a later record that does not fit the table, and that may or may not have been written. " +
+	"If this record is still current, produce it again")}
 
 // checkReplays keeps replayed dead letters from overwriting what later records have written. The table cannot show that a row is
 // newer, least of all a deleted one. So this reads the records that the group has finished since.
@@ -61,7 +64,7 @@ func (l *lane) checkPartitionReplays(ctx context.Context, t *table, topic *api.S
 		// Retention and compaction delete a key's older records first. So if the log has the replay itself, it has the later
 		// ones too. Trimming leaves gaps anywhere, and adding partitions moves keys.
 		complete := r.Offset+1 == r.GroupOffset || letter.inLog && r.Offset >= h.completeFrom && r.Offset+1 >= after.TrimmedTo
-		if r.action != superseded && (!complete || r.CreatedAt.UnixMicro() < topic.GrownAtMicros && !l.AnyOrder) {
+		if r.isWritten() && !t.changesNothing(r) && (!complete || r.CreatedAt.UnixMicro() < topic.GrownAtMicros && !l.AnyOrder) {
 			r.failure = errReplayTooOld
 		}
 	}
@@ -74,14 +77,23 @@ func (t *table) omitOverwritten(r *record, later []change) {
 		return
 	}
 	overwritten := func(column int) bool {
-		return !t.Columns[column].Key && slices.ContainsFunc(later, func(c change) bool { return c.deletes || c.states[column] != omitted })
+		return !t.Columns[column].Key && slices.ContainsFunc(later, func(c change) bool { return c.states[column] != omitted })
 	}
 	r.cells = slices.DeleteFunc(r.cells, func(c cell) bool { return overwritten(c.column) })
 	r.resets = slices.DeleteFunc(r.resets, overwritten)
-	r.action = amendRow
-	if len(r.resets) == 0 && !slices.ContainsFunc(r.cells, func(c cell) bool { return t.Columns[c.column].isUpdated() }) {
+	switch {
+	case r.action == deleteRow || slices.ContainsFunc(later, func(c change) bool { return c.deletes && !c.doubtful }):
 		r.action = superseded
+	case slices.ContainsFunc(later, func(c change) bool { return c.doubtful }):
+		r.failure = errReplayInDoubt
+	default: // even if nothing is left, the row must exist
+		r.action = amendRow
 	}
+}
+
+// changesNothing reports whether later records have overwritten all of a replay.
+func (t *table) changesNothing(r *record) bool {
+	return r.action == amendRow && len(r.resets) == 0 && !slices.ContainsFunc(r.cells, func(c cell) bool { return t.Columns[c.column].isUpdated() })
 }
 
 // partitionOrder asks what has become of the records of a partition, from a replay on.

@@ -122,7 +122,8 @@ func (w *row) chooseAction(tombstone bool) action {
 	case w.logged:
 		return insertRow
 	case w.op == 't':
-		w.wait(fmt.Errorf("the record is Debezium's event for a TRUNCATE, which the sink does not apply. Delete the rows of %s that the source no longer has, and then skip the record", w.Name))
+		w.wait(fmt.Errorf("the record is Debezium's event for a TRUNCATE, which the sink does not apply. Delete the rows of %s that the source "+
+			"no longer has, purge the dead letters from before it, and then skip the record", w.Name))
 		return superseded
 	case w.op != 0 && !bytes.ContainsRune([]byte("crud"), rune(w.op)):
 		w.wait(fmt.Errorf("the record is Debezium's event with the operation %q, which the sink does not apply", w.op))

@@ -68,7 +68,8 @@ type table struct {
 func newTable(cfg *Config, d *description) (destination, error) {
 	switch {
 	case d.Name == "":
-		return nil, fmt.Errorf("the table %s does not exist in Queen's database, or not in the role's search_path", cfg.Table)
+		return nil, fmt.Errorf("the table %s does not exist in Queen's database, or not in the role's search_path. "+
+			`As in SQL, a name with capital letters needs quotes: --table '"Order"'`, cfg.Table)
 	case d.Kind == "f":
 		return nil, setupError{fmt.Errorf("%s is a foreign table; %s", d.Name, sameDatabase)}
 	case d.Kind != "r" && d.Kind != "p":

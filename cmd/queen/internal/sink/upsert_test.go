@@ -33,7 +33,7 @@ func TestUpsert(t *testing.T) {
 		"a key that returns": (*scene).returningKey, "equal keys": (*scene).equalKeys, "binary keys": (*scene).binaryKeys, "replays": (*scene).replays, "a replay that the log has lost": (*scene).lostReplay, "a replay before a long log": (*scene).distantReplay,
 		"a replay before a skipped record": (*scene).replayBeforeSkipped, "a replay before a trimmed record": (*scene).replayBeforeTrimmed,
 		"replays in one pass": (*scene).replaysInOnePass, "integer keys": (*scene).integerKeys, "fields of a schema": (*scene).schemaFields,
-		"a cascade within a batch": (*scene).cascade, "a tombstone without the flag": (*scene).plainTombstone, "a replay without its row": (*scene).replayWithoutRow,
+		"a cascade within a batch": (*scene).cascade, "a tombstone without the flag": (*scene).plainTombstone, "replays after skipped records": (*scene).replayAfterSkips,
 	})
 }
 
@@ -326,16 +326,23 @@ func (c *scene) replaysInOnePass() {
 	}
 }
 
-// The sink cannot know that the later record was skipped, and must not lose the rest of the replay.
-func (c *scene) replayWithoutRow() {
-	c.sql("CREATE TABLE t (id integer PRIMARY KEY, v integer CONSTRAINT small CHECK (v < 100), w integer)")
-	c.produce(values(`{"id":1,"v":101,"w":1}`)...)
+// The sink cannot know that later records were skipped, and must neither lose a replay nor revive a row.
+func (c *scene) replayAfterSkips() {
+	c.sql("CREATE TABLE t (id integer PRIMARY KEY, v integer CONSTRAINT small CHECK (v < 100)); INSERT INTO t VALUES (2, 0)")
+	c.produce(values(`{"id":1,"v":101}`)...)
 	c.drainAnyway(upsert)
-	c.produce(values(`{"id":1,"v":1}`)...)
-	_, err := c.api.Seek(c.Context(), c.group(), c.name, api.SeekRequest{ToEnd: true})
-	c.must(err)
+	skip := func(lines ...string) {
+		c.produce(values(lines...)...)
+		_, err := c.api.Seek(c.Context(), c.group(), c.name, api.SeekRequest{ToEnd: true})
+		c.must(err)
+	}
+	skip(event("t", "null", "null"))
+	c.produce(values(`{"id":2,"v":102}`, `{"id":3,"v":103}`)...)
+	c.drainAnyway(upsert)
+	skip(`{"id":2,"v":2,"unknown":1}`, `{"id":3,"v":3}`)
 	c.sql("ALTER TABLE t DROP CONSTRAINT small")
 	c.replay()
 	c.drainAnyway(upsert)
-	c.wantDeadLetters("0:has later records, but does not exist")
+	c.wantRows("TABLE t", "2|0")
+	c.wantDeadLetters("0:has a truncate", "2:may or may not have been written", "3:has later records, but does not exist")
 }
