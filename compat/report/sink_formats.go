@@ -38,7 +38,7 @@ const orderAvro = `{"type":"record","name":"Order","fields":[{"name":"id","type"
 	{"name":"placed_at","type":{"type":"long","logicalType":"timestamp-millis"}},{"name":"note","type":"string"}]}`
 
 func ordersInAvro(ctx context.Context, t target, topic string) (func(*order) ([]byte, error), error) {
-	api, err := client.New(client.Config{URL: t.http})
+	api, err := client.New(client.Config{URL: "http://" + t.http})
 	if err != nil {
 		return nil, err
 	}

@@ -53,11 +53,12 @@ type batch struct {
 	records []record
 	bytes   int // of the response
 
-	conn      *pgx.Conn           // of its transactions; nil before the first
-	blocked   map[int64]*blockage // by partition id
-	refused   bool                // PostgreSQL has refused one of them
-	finished  int                 // the records that were written or dead-lettered
-	writeTime time.Duration       // of the statements, without their commits
+	conn                *pgx.Conn           // of its transactions; nil before the first
+	blocked             map[int64]*blockage // by partition id
+	refused             bool                // PostgreSQL has refused one of them
+	converted, rowBytes int                 // the records that were ready to be written, and their size
+	finished            int                 // the records that were written or dead-lettered
+	writeTime           time.Duration       // of the statements, without their commits
 }
 
 // blockage is a record at which its partition waits.
@@ -171,7 +172,7 @@ func (l *lane) convert(to *definition, b *batch) []*record {
 		case r.failure != nil && !bad:
 			b.blocked[r.PartitionID] = &blockage{r, r.failure}
 		default:
-			records = append(records, r)
+			records, b.converted, b.rowBytes = append(records, r), b.converted+1, b.rowBytes+r.size()+to.rowBytes
 		}
 	}
 	return records

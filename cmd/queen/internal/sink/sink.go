@@ -237,7 +237,8 @@ func (s *sink) register(ctx context.Context, to *definition) error {
 func (l *lane) resize(b *batch) {
 	byBytes := batchBytes * len(b.records) / max(b.bytes, 1)
 	byTime := max(int(batchTime/max(b.writeTime/time.Duration(max(b.finished, 1)), 1)), recordsFirst)
-	l.size = min(4*l.size, byBytes, byTime, recordsMax)
+	byRows := rowBytesMax * 9 / 10 / max(b.rowBytes/max(b.converted, 1), 1)
+	l.size = min(4*l.size, byBytes, byRows, byTime, recordsMax)
 	if b.finished < len(b.records) { // the others were popped in vain
 		l.size = min(l.size, max(b.finished, recordsFirst))
 	}
