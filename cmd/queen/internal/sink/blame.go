@@ -155,6 +155,9 @@ func (c *column) assigned(text string) string {
 
 // blameValues converts each of the record's values, without the table. A failure of that is the record's.
 func (t *table) blameValues(ctx context.Context, q *inquiry) error {
+	if q.refusal.TableName != "" { // a constraint has seen the converted row
+		return nil
+	}
 	var statements []statement
 	for _, c := range q.record.cells {
 		statements = append(statements, statement{t.Columns[c.column].assigned("$1::text"), [][]byte{c.text}})

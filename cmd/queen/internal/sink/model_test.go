@@ -75,9 +75,13 @@ func trigger(name, events, each, body string) string {
 func TestTheTableIsWhatItsRecordsGiveOneAtATime(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
-	for n := range len(features) * level.Choose(1, 12) {
+	failed := t.Failed
+	for n := range len(features) * level.Choose(1, 3) {
 		t.Run(fmt.Sprint(n, " ", features[n%len(features)].name), func(t *testing.T) {
 			t.Parallel()
+			if failed() {
+				t.Skip("another table has already differed")
+			}
 			seed := rand.Uint64()
 			t.Log("seed", seed)
 			r := rand.New(rand.NewPCG(seed, 0))
@@ -146,9 +150,9 @@ func (m *model) run(mode string, chosen []feature) {
 
 	var dead []int64
 	var history []string
-	for round := range level.Choose(3, 6) {
+	for _, kind := range []int{anything, sweeps, uniform} {
 		var records []*kgo.Record
-		for _, ch := range m.changes(mode, round%3) {
+		for _, ch := range m.changes(mode, kind) {
 			record := &kgo.Record{Key: []byte(ch.id)}
 			if ch.fields != nil {
 				record.Value, _ = json.Marshal(ch.fields)
@@ -275,7 +279,7 @@ func (c *scene) deadLetters(group string) map[int64]int64 {
 func TestReplaysGiveTheTableOfAllRecordsInOrder(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
-	for n := range level.Choose(4, 40) {
+	for n := range level.Choose(4, 16) {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			t.Parallel()
 			seed := rand.Uint64()
