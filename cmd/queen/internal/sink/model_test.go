@@ -44,7 +44,7 @@ var features = []feature{
 		ALTER TABLE TBL_log ADD FOREIGN KEY (first) REFERENCES TBL ON DELETE CASCADE, ADD FOREIGN KEY (second) REFERENCES TBL;
 		INSERT INTO TBL_log (first, second) VALUES (1, 2), (4, 3)`},
 	{name: "a default that reads the table", after: `CREATE FUNCTION TBL_count() RETURNS bigint STABLE LANGUAGE sql AS 'SELECT count(*) FROM TBL';
-		ALTER TABLE TBL ADD rows_before bigint DEFAULT TBL_count()`},
+		ALTER TABLE TBL ADD rows_before bigint; ALTER TABLE TBL ALTER rows_before SET DEFAULT TBL_count()`},
 	{name: "a trigger that logs", after: trigger("log", "AFTER INSERT OR UPDATE OR DELETE", "ROW",
 		"INSERT INTO TBL_log (entry) SELECT concat(TG_OP, new.id, old.id, new.a, '/', count(*)) FROM TBL; RETURN NULL")},
 	{name: "a trigger after updates", after: trigger("late", "AFTER UPDATE", "ROW", "INSERT INTO TBL_log (entry) SELECT string_agg(x::text, '' ORDER BY id) FROM (SELECT id, a, b, c, parent FROM TBL) x; RETURN NULL")},
