@@ -102,14 +102,18 @@ func (c *scene) unrelatedKey() {
 func (c *scene) addedPartitions() {
 	c.sql("CREATE TABLE t (id integer PRIMARY KEY, v integer CONSTRAINT few CHECK (id > 0 OR v > 1))")
 	c.produceByKey(1, kgo.StickyKeyPartitioner(nil))
+	c.push(c.name, "", `{"id":1,"v":1,"late":true},"key":"1"`) // its partition waits for the column
 	_, err := c.api.GrowTopic(c.Context(), c.name, 7)
 	c.must(err)
 	c.produceByKey(2, kgo.StickyKeyPartitioner(nil))
-	c.drain(ordered)
+	c.start(ordered)
+	c.awaitLog("partitions were added to the topic")
+	c.sql("ALTER TABLE t ADD late boolean")
+	c.awaitNoLag()
 	c.wantRows("SELECT count(*), min(v) FROM t", "40|2")
 
 	c.sql("ALTER TABLE t DROP CONSTRAINT few")
 	c.replay()
-	c.drainAnyway(ordered)
+	c.awaitLog("the replay was not written")
 	c.wantRows("SELECT count(*), min(v) FROM t", "40|2")
 }
