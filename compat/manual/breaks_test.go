@@ -8,6 +8,7 @@ var knownBreaks = map[string]knownBreak{
 	"docs/job-control.md:63": allCoversEveryState,
 	"docs/job-control.md:65": allCoversEveryState,
 	"docs/job-control.md:69": allCoversEveryState,
+	"docs/sink.md:14":        {changelog: "An error about one value now starts with its column"},
 }
 
 var allCoversEveryState = knownBreak{changelog: "They now cover every state that the single command covers"}

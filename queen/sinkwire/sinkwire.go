@@ -1,5 +1,6 @@
 // Package sinkwire encodes the messages of a pop for queen sink. JSON would be three times their size, and both sides would
-// have to parse each value. The format is not part of the API: a broker and a sink agree on it by the name in Format.
+// have to parse each value. A broker and a sink agree on the format by the name in Format.
+// It is for Queen's own packages, and may change in any release.
 //
 // A response is one line of JSON, as for a pop without messages, and then the partitions:
 //

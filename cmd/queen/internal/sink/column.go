@@ -157,7 +157,8 @@ func jsonInput(value []byte, from source) ([]byte, error) {
 }
 
 func (c *column) numberInput(value []byte) (text []byte, err error) {
-	switch text = value; {
+	text = value
+	switch {
 	case isString(value):
 		text = unquote(value)
 		if infinite := infiniteNumbers[string(text)]; infinite != "" {

@@ -187,7 +187,8 @@ const (
 
 // flattenedOperation is operationOf for a flattened event. The operation is 0 if the event only says that it is no deletion.
 func flattenedOperation(fields members) (op byte, isEvent bool) {
-	switch op = character(fields.get(opField)); string(fields.get(deletedField)) {
+	op = character(fields.get(opField))
+	switch string(fields.get(deletedField)) {
 	case `"true"`, `true`:
 		return 'd', true
 	case `"false"`, `false`:
