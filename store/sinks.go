@@ -42,8 +42,14 @@ type SinkStarted struct {
 // StartSink chooses and records the group of a sink. It is idempotent.
 func (db *DB) StartSink(ctx context.Context, s *SinkStart) (SinkStarted, error) {
 	return only(query[SinkStarted](ctx, db, sinkStartSQL, namedArgs{
-		{"topic", s.Topic}, {"group", s.Group}, {"kind", s.Kind}, {"oid", s.OID}, {"name", s.Name},
-		{"default", s.Default}, {"fallback", s.Fallback}, {"allowed", append([]string{}, s.Allowed...)},
+		{"topic", s.Topic},
+		{"group", s.Group},
+		{"kind", s.Kind},
+		{"oid", s.OID},
+		{"name", s.Name},
+		{"default", s.Default},
+		{"fallback", s.Fallback},
+		{"allowed", append([]string{}, s.Allowed...)},
 	}))
 }
 
@@ -72,7 +78,10 @@ const sinkReportsMax = 50
 // ReportSink replaces the previous report of a process. A report counts for a minute.
 func (db *DB) ReportSink(ctx context.Context, r *SinkReport) error {
 	_, err := query[struct{}](ctx, db, sinkReportSQL, namedArgs{
-		{"topic", r.Topic}, {"group", r.Group}, {"instance", r.Instance.String()}, {"waits", append([]SinkWait{}, r.Waits...)},
+		{"topic", r.Topic},
+		{"group", r.Group},
+		{"instance", r.Instance.String()},
+		{"waits", append([]SinkWait{}, r.Waits...)},
 		{"reports_max", sinkReportsMax},
 	})
 	return err

@@ -46,9 +46,13 @@ func sinks() (all []comparison) {
 		orderTopic
 		copied, consumed bool // it is compared with that peer
 	}{
-		{"Append, 150 B, six partitions", small, true, true}, {"One partition", one, true, true},
-		{"Upsert of 50,000 keys", upserts, false, true}, {"The same with a trigger", triggered, false, true},
-		{"A function that inserts", function, true, false}, {"Avro", avro, true, false}, {"Debezium's inserts, with schemas, 2.6 kB", events, true, false},
+		{"Append, 150 B, six partitions", small, true, true},
+		{"One partition", one, true, true},
+		{"Upsert of 50,000 keys", upserts, false, true},
+		{"The same with a trigger", triggered, false, true},
+		{"A function that inserts", function, true, false},
+		{"Avro", avro, true, false},
+		{"Debezium's inserts, with schemas, 2.6 kB", events, true, false},
 	} {
 		c := comparison{name: b.name, load: b.load((*copier).sink), start: withFlags("--kafka-group-initial-delay=0s")}
 		if b.copied {
