@@ -88,6 +88,7 @@ func (q *inquiry) surroundings(ctx context.Context, table uint32) error {
 	return nil
 }
 
+// privilegesFor names the privileges that an action needs, because PostgreSQL does not say which one is missing.
 func privilegesFor(a action) string {
 	switch a {
 	case insertRow:
@@ -141,7 +142,7 @@ func (t *table) blame(ctx context.Context, q *inquiry) error {
 	return badRecordError{q.refusal}
 }
 
-// identifierIs reports whether a name, quoted as PostgreSQL quotes it, is quoted.
+// identifierIs reports whether quoted is the result of quote_ident for a name. That function adds quotes only where they are needed.
 func identifierIs(name, quoted string) bool { return name == quoted || identifier(name) == quoted }
 
 // assigned returns a query that converts a text as the assignment to the column does, with its length and its domain.

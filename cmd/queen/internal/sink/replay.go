@@ -71,7 +71,8 @@ func (l *lane) checkPartitionReplays(ctx context.Context, t *table, topic *api.S
 	return nil
 }
 
-// omitOverwritten leaves a replay with what the later changes of its row have not overwritten.
+// omitOverwritten removes from a replay the columns that later changes of its row have written. It drops the replay if either is
+// a deletion, and makes it a dead letter if a later change may have been skipped.
 func (t *table) omitOverwritten(r *record, later []change) {
 	if len(later) == 0 {
 		return
